@@ -5,16 +5,19 @@ internal sealed partial class RaftClientActor
 {
     private int _watches;
 
-    private void OnWatch(Watch watch)
+    // All watches share one, because each instance watches this actor until it stops.
+    private RaftClient? _clientOfWatches;
+
+    private void OnWatch(IWatchRequest watch)
     {
-        var settings = _settings;
-        if (WatchActor.GetRejectionReason(watch, _watches, settings) is { } reason)
+        if (WatchActor.GetRejectionReason(watch, _watches, _settings) is { } reason)
         {
             watch.Subscriber.Tell(new WatchEnded(watch.From, WatchEnd.Refused, reason), Self);
             return;
         }
 
         _watches++;
-        Context.Watch(Context.ActorOf(Akka.Actor.Props.Create(() => new WatchActor(watch, settings))));
+        _clientOfWatches ??= new RaftClient(Self, _settings);
+        Context.Watch(Context.ActorOf(watch.CreateProps(_clientOfWatches)));
     }
 }

@@ -121,7 +121,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case ReplyReceived received:
                 OnResponse((ClientCall)received.Request, received.Response);
                 break;
-            case Watch watch:
+            case IWatchRequest watch:
                 OnWatch(watch);
                 break;
             case IRaftRequest request:

@@ -43,9 +43,8 @@ public sealed record RaftClientSettings
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The time within which a subscriber of <see cref="RaftClient.Watch"/> must acknowledge a <see cref="KeysChanged"/>
-    /// message with <see cref="ContinueWatch"/>. Otherwise its watch ends with <see cref="WatchEnd.TooSlow"/>. Default: 30
-    /// seconds.
+    /// The time within which an actor that watches keys or a table must acknowledge its changes with
+    /// <see cref="ContinueWatch"/>. Otherwise its watch ends with <see cref="WatchEnd.TooSlow"/>. Default: 30 seconds.
     /// </summary>
     public TimeSpan WatchAckTimeout { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -20,7 +20,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     /// <param name="watch">The request.</param>
     /// <param name="activeWatches">The number of watches that the client already has.</param>
     /// <param name="settings">The client's settings.</param>
-    public static string? GetRejectionReason(Watch watch, int activeWatches, RaftClientSettings settings) => watch switch
+    public static string? GetRejectionReason(IWatchRequest watch, int activeWatches, RaftClientSettings settings) => watch switch
     {
         { Subscriber: IActorRefScope { IsLocal: false } } => $"{watch.Subscriber.Path} is in another process",
         { From: < 0 } => $"{watch.From} is not a valid log index",
@@ -55,8 +55,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
                 PollNext();
                 break;
             case Tick.AckTimeout:
-                var reason = $"the subscriber has not sent ContinueWatch for {settings.WatchAckTimeout.TotalSeconds:0.#} s";
-                End(new WatchEnded(_nextUndelivered, WatchEnd.TooSlow, reason));
+                End(WatchEnded.BySlowSubscriber(_nextUndelivered, settings.WatchAckTimeout));
                 break;
             case StopWatching or Terminated:
                 Context.Stop(Self);
@@ -71,23 +70,13 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
 
     private void OnFailure(RaftFailure failure)
     {
-        switch (_cursor.OnFailure(failure))
+        if (_cursor.OnFailure(failure) is { } final)
         {
-            case null:
-                Timers.StartSingleTimer(Tick.Poll, Tick.Poll, settings.MinBackoff);
-                break;
-            case ChangesCompacted compacted:
-                End(new WatchEnded(_cursor.Next, WatchEnd.Compacted, compacted.Message)
-                {
-                    CompactedIndex = compacted.CompactedIndex,
-                });
-                break;
-            case DeadlineExceeded timeout:
-                End(new WatchEnded(_cursor.Next, WatchEnd.TimedOut, timeout.Reason));
-                break;
-            case var refusal:
-                End(new WatchEnded(_cursor.Next, WatchEnd.Refused, (refusal as InvalidRequest)?.Reason ?? refusal.Message));
-                break;
+            End(WatchEnded.ByFailure(_cursor.Next, final));
+        }
+        else
+        {
+            Timers.StartSingleTimer(Tick.Poll, Tick.Poll, settings.MinBackoff);
         }
     }
 

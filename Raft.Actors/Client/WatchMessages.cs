@@ -1,8 +1,11 @@
+using Raft.Actors.Client;
+
 namespace Raft.Messages;
 
 /// <summary>
 /// Subscribes an actor to committed key changes, in log order and without gaps, even if servers fail. Send it to
-/// <see cref="RaftClient.Actor"/>.
+/// <see cref="RaftClient.Actor"/>. Keys and values are the bytes that a low-level state machine has published; for the rows of a
+/// table, send <c>WatchTable</c> or <c>FollowTable</c> instead.
 /// </summary>
 /// <param name="Subscriber">
 /// The actor that receives the changes. It must be local; other processes need their own client. The watch ends when the
@@ -15,7 +18,10 @@ namespace Raft.Messages;
 /// <see cref="WatchEnded"/>. Their sender is the watch's own actor, which the subscriber can monitor with
 /// <c>Context.Watch</c>.
 /// </remarks>
-public sealed record Watch(IActorRef Subscriber, long From, ReadOnlyMemory<byte> Prefix = default);
+public sealed record Watch(IActorRef Subscriber, long From, ReadOnlyMemory<byte> Prefix = default) : IWatchRequest
+{
+    Props IWatchRequest.CreateProps(RaftClient client) => Props.Create(() => new WatchActor(this, client.Settings));
+}
 
 /// <summary>Notifies a subscriber that its watch has started. The sender is the watch's actor.</summary>
 public sealed record WatchStarted;
@@ -32,8 +38,8 @@ public sealed record StopWatching;
 public sealed record KeysChanged(ImmutableArray<KeyChange> Changes, long Next);
 
 /// <summary>
-/// Acknowledges a <see cref="KeysChanged"/> message and requests the next one. The subscriber sends it to that message's
-/// sender.
+/// Acknowledges a message with changes, such as <see cref="KeysChanged"/>, and requests the next one. The subscriber sends it to
+/// that message's sender.
 /// </summary>
 public sealed record ContinueWatch;
 
@@ -50,6 +56,18 @@ public sealed record WatchEnded(long Next, WatchEnd End, string Reason)
     /// tried. Read the current state, and watch again from the revision after that read.
     /// </summary>
     public long CompactedIndex { get; init; }
+
+    internal static WatchEnded ByFailure(long next, RaftFailure failure) => failure switch
+    {
+        ChangesCompacted compacted =>
+            new(next, WatchEnd.Compacted, compacted.Message) { CompactedIndex = compacted.CompactedIndex },
+        DeadlineExceeded timeout => new(next, WatchEnd.TimedOut, timeout.Reason),
+        InvalidRequest invalid => new(next, WatchEnd.Refused, invalid.Reason),
+        _ => new(next, WatchEnd.Refused, failure.Message),
+    };
+
+    internal static WatchEnded BySlowSubscriber(long next, TimeSpan timeout) =>
+        new(next, WatchEnd.TooSlow, $"the subscriber has not sent ContinueWatch for {timeout.TotalSeconds:0.#} s");
 }
 
 /// <summary>The reason why a watch ended.</summary>
@@ -64,7 +82,8 @@ public enum WatchEnd : byte
     TooSlow = 1,
 
     /// <summary>
-    /// The request is invalid, the client has too many watches, or the group's state machine has no change feed.
+    /// The request is invalid, the client has too many watches, the group's state machine has no change feed, or the subscriber
+    /// would misread a table's rows.
     /// </summary>
     Refused = 2,
 

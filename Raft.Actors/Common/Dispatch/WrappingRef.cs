@@ -7,5 +7,8 @@ internal sealed class WrappingRef(IActorRef target, string name, Func<object, ob
 
     public override IActorRefProvider Provider => ((IInternalActorRef)target).Provider;
 
-    protected override void TellInternal(object message, IActorRef sender) => target.Tell(wrap(message), sender);
+    /// <summary>The sender that the target sees instead; null to keep each message's own.</summary>
+    public IActorRef? FixedSender { get; init; }
+
+    protected override void TellInternal(object message, IActorRef sender) => target.Tell(wrap(message), FixedSender ?? sender);
 }

@@ -1,3 +1,4 @@
+using Raft.Actors.Client;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Partitions.Messages;
 
@@ -69,8 +70,8 @@ internal sealed partial class RouterActor(GroupAccess groups, PayloadCodec codec
             case Tick.Expire:
                 ExpireHeld();
                 break;
-            case Watch watch:
-                const string Reason = "a slot does not support actor subscriptions; use WatchAsync";
+            case IWatchRequest watch:
+                const string Reason = "a slot does not support actor subscriptions; use WatchAsync or WatchSource";
                 watch.Subscriber.Tell(new WatchEnded(watch.From, WatchEnd.Refused, Reason), Self);
                 break;
             default:

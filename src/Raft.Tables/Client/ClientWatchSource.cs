@@ -15,17 +15,30 @@ internal sealed class ClientWatchSource(RaftClient client) : ITableWatcher, IWat
         string table, long? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
-        var tables = await client.ReadAsync(EffectFormat.TablesQuery, cancellationToken: cancellationToken).ConfigureAwait(false);
+        var batches = ReadBatchesAsync<TKey, TRow>(table, after + 1 ?? 0, cancellationToken);
+        await foreach (var (changes, _) in batches.ConfigureAwait(false))
+        {
+            foreach (var change in changes)
+            {
+                yield return change;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Yields the changes of each response, also if it has none, and the revision at which the next one begins. The changes are
+    /// decoded as they are enumerated.
+    /// </summary>
+    public async IAsyncEnumerable<(IEnumerable<Change<TKey, TRow>> Changes, long Next)> ReadBatchesAsync<TKey, TRow>(
+        string table, long from, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var tables = await QueryAsync(EffectFormat.TablesQuery, cancellationToken).ConfigureAwait(false);
         var watched = new WatchedTable<TKey, TRow>(table, tables.Result, FindLocalRelease());
-        var from = after + 1 ?? 0;
         var reads = PollAsync(from, source: default, watched.Prefix, wait: null, cancellationToken);
         await foreach (var read in reads.ConfigureAwait(false))
         {
             await watched.FetchSchemasAsync(this, read.Changes, cancellationToken).ConfigureAwait(false);
-            foreach (var change in watched.Decode(read.Changes))
-            {
-                yield return change;
-            }
+            yield return (watched.Decode(read.Changes), read.Next);
         }
     }
 

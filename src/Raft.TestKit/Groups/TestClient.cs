@@ -97,7 +97,7 @@ internal sealed class TestClient(Func<IRaftRequest, TimeSpan, object> ask, Func<
 
     private IEnumerable<Change<TKey, TRow>> Watch<TKey, TRow>(string table, long? after, CancellationToken cancellationToken)
     {
-        var tables = Ask<ReadResult>(new Read(EffectFormat.TablesQuery), timeout: null, cancellationToken);
+        var tables = Ask<ReadResult>(new Read(EffectFormat.TablesQuery), Defaults.WatchTimeout, cancellationToken);
         var watched = new WatchedTable<TKey, TRow>(table, tables.Result, FindLocalRelease());
 
         foreach (var read in Poll(after + 1 ?? 0, watched.Prefix, wait: null, cancellationToken))

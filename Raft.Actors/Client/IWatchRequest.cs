@@ -1,0 +1,13 @@
+namespace Raft.Actors.Client;
+
+/// <summary>A request to a client's actor to deliver changes to a local actor. Raft.Tables adds those for typed rows.</summary>
+internal interface IWatchRequest : INoSerializationVerificationNeeded
+{
+    IActorRef Subscriber { get; }
+
+    /// <summary>The first revision to report, or 0 for changes from now on.</summary>
+    long From { get; }
+
+    /// <summary>Creates the props of the actor that runs the watch, as a child of the client's actor.</summary>
+    Props CreateProps(RaftClient client);
+}
