@@ -26,6 +26,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
     private readonly TemporaryDirectory _directory = new();
     private readonly Channel<string> _events = Channel.CreateUnbounded<string>();
+    private readonly Channel<long> _tokens = Channel.CreateUnbounded<long>();
     private readonly IHost _host;
 
     public ClusterLeaseTests()
@@ -80,7 +81,8 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         var (system, held) = await JoinWithoutLeaseAsync(Name);
         var settings = ClusterSingletonManagerSettings.Create(system).WithSingletonName("important");
         system.ActorOf(
-            ClusterSingletonManager.Props(Props.Create(() => new LifecycleActor(_events)), PoisonPill.Instance, settings),
+            ClusterSingletonManager.Props(
+                Props.Create(() => new LifecycleActor(_events, _tokens)), PoisonPill.Instance, settings),
             "important");
         await AssertNothingStartsAsync();
 
@@ -106,7 +108,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         var (system, held) = await JoinWithoutLeaseAsync(Name);
         var region = await ClusterSharding.Get(system).StartAsync(
             "ledger",
-            Props.Create(() => new LifecycleActor(_events)),
+            Props.Create(() => new LifecycleActor(_events, _tokens)),
             ClusterShardingSettings.Create(system),
             HashCodeMessageExtractor.Create(1, static _ => "account", static message => message));
         region.Tell("wake up");
@@ -128,6 +130,29 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
         await ExpectEventAsync("started");
         Assert.True((await HolderAsync(Name)).Token > holder.Token);
+    }
+
+    [Theory]
+    [InlineData(0, "none of its ancestors holds a Raft lease")]
+    [InlineData(1, null)]
+    [InlineData(2, "has acquired 2 leases")]
+    public async Task Descendant_gets_a_fencing_token_only_from_exactly_one_lease(int leases, string? refusal)
+    {
+        var system = _host.Services.GetRequiredService<ActorSystem>();
+        var other = system.ActorOf(Props.Create(() => new LeaseUser("other", 1)));
+        var user = system.ActorOf(Props.Create(() => new LeaseUser("own", leases)));
+        await other.Ask<object>(0, Timeout);
+
+        var response = await user.Ask<object>(3, Timeout);
+
+        if (refusal is null)
+        {
+            Assert.Equal(Assert.Single((await Coordination.InspectAsync("own-0")).Holders).Token, response);
+        }
+        else
+        {
+            Assert.Contains(refusal, Assert.IsType<string>(response), StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -204,7 +229,13 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         Assert.False(_events.Reader.TryPeek(out _));
     }
 
-    private async Task<Holder> HolderAsync(string name) => Assert.Single((await Coordination.InspectAsync(name)).Holders);
+    /// <summary>Returns a lease's holder, and asserts that the actor that has just started got its token.</summary>
+    private async Task<Holder> HolderAsync(string name)
+    {
+        var holder = Assert.Single((await Coordination.InspectAsync(name)).Holders);
+        Assert.Equal(holder.Token, await _tokens.Reader.ReadAsync().AsTask().WaitAsync(Timeout));
+        return holder;
+    }
 
     /// <summary>
     /// Ends a lease holder's registration in the lock group, as if the holder had been unreachable for too long.
@@ -215,11 +246,43 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     private async Task ExpectEventAsync(string expected) =>
         Assert.Equal(expected, await _events.Reader.ReadAsync().AsTask().WaitAsync(Timeout));
 
+    /// <summary>Acquires some leases, and responds to a number with the token that a descendant of that depth gets.</summary>
+    private sealed class LeaseUser : ReceiveActor
+    {
+        public LeaseUser(string name, int leases) => ReceiveAsync<int>(async depth =>
+        {
+            var provider = Akka.Coordination.LeaseProvider.Get(Context.System);
+            for (var number = 0; number < leases; number++)
+            {
+                Assert.True(await provider.GetLease($"{name}-{number}", "akka.coordination.lease.raft", "owner").Acquire());
+            }
+
+            if (depth > 0)
+            {
+                Context.ActorOf(Props.Create(() => new LeaseUser(name, 0))).Forward(depth - 1);
+                return;
+            }
+
+            try
+            {
+                Sender.Tell(Context.GetFencingToken());
+            }
+            catch (InvalidOperationException refusal)
+            {
+                Sender.Tell(refusal.Message);
+            }
+        });
+    }
+
     private sealed class LifecycleActor : UntypedActor
     {
         private readonly ChannelWriter<string> _events;
 
-        public LifecycleActor(Channel<string> events) => _events = events.Writer;
+        public LifecycleActor(Channel<string> events, Channel<long> tokens)
+        {
+            _events = events.Writer;
+            tokens.Writer.TryWrite(Context.GetFencingToken());
+        }
 
         protected override void PreStart() => _events.TryWrite("started");
 

@@ -11,16 +11,18 @@ namespace Raft.Locks;
 /// </summary>
 /// <remarks>
 /// Specify this type as <c>lease-class</c>; docs/guide/locks.md describes the settings. Instances are thread-safe, and
-/// calls take effect in the order in which they are made, even if they are not awaited.
+/// calls take effect in the order in which they are made, even if they are not awaited. A singleton or an entity gets its
+/// lease's token from <see cref="FencingExtensions.GetFencingToken"/>.
 /// </remarks>
 [SuppressMessage(
     "Design", "CA1001",
     Justification = "Akka never disposes a lease; a semaphore and a CancellationTokenSource without a timer hold only memory")]
-internal sealed class RaftLease : Lease
+public sealed class RaftLease : Lease
 {
     private readonly Func<CoordinationClient> _client;
     private readonly TimeProvider _time;
     private readonly DowningArbiter? _arbiter;
+    private readonly LeaseUsers? _users;
 
     // Acquisitions take turns. A release does not wait for its turn: it takes effect under the lock, within the call.
     private readonly SemaphoreSlim _mutex = new(1);
@@ -37,8 +39,11 @@ internal sealed class RaftLease : Lease
     /// <param name="system">The actor system that uses the lease.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public RaftLease(LeaseSettings settings, ExtendedActorSystem system)
-        : this(settings, LeaseClients.Get(system).ClientOf(settings), TimeProvider.System) =>
+        : this(settings, LeaseClients.Get(system).ClientOf(settings), TimeProvider.System)
+    {
         _arbiter = DowningArbiter.CreateFor(settings, system, _client);
+        _users = LeaseUsers.Get(system);
+    }
 
     internal RaftLease(LeaseSettings settings, Func<CoordinationClient> client, TimeProvider time)
         : base(settings)
@@ -52,6 +57,9 @@ internal sealed class RaftLease : Lease
     /// every previous holder. Pass it to the resource that the lease protects; see <see cref="HeldResource.Token"/>.
     /// </summary>
     public long? Token => _held is { IsHeld: true } held ? held.Token : null;
+
+    /// <summary>The token of the last grant, even if the lease was lost since; null once it is released.</summary>
+    internal long? LastToken => _held?.Token;
 
     /// <summary>
     /// Checks whether this process still holds the lease, using only the local clock and without contacting the group.
@@ -82,6 +90,7 @@ internal sealed class RaftLease : Lease
     /// </remarks>
     public override async Task<bool> Acquire(Action<Exception?>? leaseLostCallback)
     {
+        _users?.AddCurrentActor(this);
         var timeout = Settings.TimeoutSettings.OperationTimeout;
         using var timeoutSource = new CancellationTokenSource(timeout, _time);
         var released = Volatile.Read(ref _released).Token;
@@ -129,6 +138,7 @@ internal sealed class RaftLease : Lease
     /// </exception>
     public override async Task<bool> Release()
     {
+        _users?.Remove(this);
         Task release;
         lock (_lock)
         {
