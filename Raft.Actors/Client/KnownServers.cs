@@ -45,6 +45,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>Whether the client's own process hosts a member of the group.</summary>
     public bool IsLocalServerMember => _members.Contains(_localAddress);
 
+    /// <summary>Returns whether an address is that of the client's own process.</summary>
+    public bool IsLocal(string address) => address == _localAddress;
+
     /// <summary>Chooses the server for a call's next attempt; null if no server is known.</summary>
     public string? SelectServer(ClientCall call, TimeSpan now)
     {

@@ -206,10 +206,7 @@ internal sealed partial class RaftClientActor
         _servers.RecordStatus(address, status, Now);
         if (_servers.Leader != address)
         {
-            // A removed server knows no leader, but its last configuration may name servers that do.
-            ProbeEach(string.IsNullOrEmpty(status.LeaderAddress)
-                ? status.Configuration.Servers.Where(server => server.Id != status.ServerId).Select(static one => one.Address)
-                : [status.LeaderAddress]);
+            ProbeEach(FindReferrals(address, status));
             return;
         }
 
@@ -230,6 +227,24 @@ internal sealed partial class RaftClientActor
         }
 
         ResendTo(address);
+    }
+
+    /// <summary>Returns the addresses at which to look for the leader, given the status of a server that is not it.</summary>
+    private IEnumerable<string> FindReferrals(string address, RaftStatus status)
+    {
+        if (!string.IsNullOrEmpty(status.LeaderAddress))
+        {
+            return [status.LeaderAddress];
+        }
+
+        // Discovery may also see another group of the same name, so a server that has been a member does not use it.
+        if (status.Configuration.IsEmpty && _servers.IsLocal(address))
+        {
+            return DiscoveredContacts.Of(Context.System).Find(_settings.Group);
+        }
+
+        // A removed server knows no leader, but its last configuration may name servers that do.
+        return status.Configuration.Servers.Where(server => server.Id != status.ServerId).Select(static one => one.Address);
     }
 
     /// <summary>

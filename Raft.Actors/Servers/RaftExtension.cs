@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Event;
+using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
@@ -37,6 +38,7 @@ public sealed class RaftExtension : IExtension
         SystemDefaults.AddTo(system);
         _codec = RaftSerialization.CodecOf(system);
         Process = new ServerProcess(() => system.Provider.DefaultAddress, pattern => NumberedHosts.Of(system, pattern));
+        DiscoveredContacts.Of(system).SetSource(Process.ContactsOf);
     }
 
     internal ActorSystem ActorSystem => _system;

@@ -70,12 +70,14 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
             return new(settings, supervisor, (_, _) => hosts.View, resolver, static _ => { });
         }
 
-        _contacts[settings.Group] = () => settings.InitialConfiguration.Servers.Select(static server => server.Address);
+        var initial = settings.InitialConfiguration.Servers.Select(static server => server.Address);
         if (cluster is var (view, down))
         {
+            _contacts[settings.Group] = () => initial.Union(view().Members.Select(static member => member.Address));
             return new(settings, supervisor, (_, _) => view(), resolver, down);
         }
 
+        _contacts[settings.Group] = () => initial;
         var listed = new ListedServers(address().ToString(), settings.InitialConfiguration);
         return new(settings with { Discovery = ListedServers.Settings }, supervisor, listed.GetView, resolver, static _ => { });
     }

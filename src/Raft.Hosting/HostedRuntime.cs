@@ -245,6 +245,11 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         }
 
         (_logging as ApplicationLog)?.Connect(application);
+        if (application.Settings.ProviderSelectionType is ProviderSelection.Cluster)
+        {
+            Settings.WithSettingPaths(Settings.RequireContactsForClusterMember);
+        }
+
         var runtime = Runtime;
         foreach (var groups in _builder.Groups.GroupBy(static group => group.Registration?.Key))
         {

@@ -23,12 +23,32 @@ internal sealed record RaftHealthCheck(
     public HealthCheckRegistration ToRegistration(Func<RaftRuntime> runtime) =>
         new(Name, new BoundCheck(this, runtime), Failure, Tags);
 
+    /// <summary>
+    /// Returns the result of each readiness check that needs a group, while <c>raft.ready-before-bootstrap</c> excuses that
+    /// group; otherwise null.
+    /// </summary>
+    public static async Task<HealthCheckResult?> FindPendingBootstrapAsync(
+        RaftRuntime runtime, string group, CancellationToken cancellationToken)
+    {
+        var server = new ServerHealth(runtime.ActorSystem, group);
+        var timeout = runtime.Builder.HealthOptions.Timeout;
+        return await server.IsExcusedUntilBootstrapAsync(timeout, cancellationToken)
+            ? HealthCheckResult.Degraded($"group '{group}' serves no requests until the deploy has reached all its servers")
+            : null;
+    }
+
     private static RaftHealthCheck CreateServerCheck(string group, HealthCheckKind kind, RaftHealthOptions options)
     {
         var tag = kind.ToString().ToLowerInvariant();
         var failure = kind is HealthCheckKind.Live or HealthCheckKind.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
         return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
         {
+            if (kind == HealthCheckKind.Ready
+                && await FindPendingBootstrapAsync(runtime, group, cancellationToken) is { } pending)
+            {
+                return pending;
+            }
+
             var problem = await FindProblemAsync(runtime, group, kind, options.Timeout, cancellationToken);
             var advice = AdditionalHealthChecks.Of(runtime.ActorSystem).Advice.GetValueOrDefault(kind);
             return problem is null ? HealthCheckResult.Healthy(advice) : new HealthCheckResult(failure, problem);

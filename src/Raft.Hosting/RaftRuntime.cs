@@ -55,6 +55,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         Backups = new BackupClient(Builder.Groups.Select(BackupOf));
         var health = AdditionalHealthChecks.Of(system);
         health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);
+        health.IsReadyBeforeBootstrap = settings.IsReadyBeforeBootstrap;
+        if (settings.IsReadyBeforeBootstrap)
+        {
+            health.Advice[HealthCheckKind.Ready] = "turn raft.ready-before-bootstrap off once all groups have bootstrapped";
+        }
+
         if (settings.Backup is { } schedule)
         {
             new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, schedule).Start();

@@ -119,6 +119,9 @@ internal sealed class RuntimeSettings
 
     public bool IsClientOnly { get; private set; }
 
+    /// <summary>Whether a server counts as ready while its group does not exist yet.</summary>
+    public bool IsReadyBeforeBootstrap { get; private set; }
+
     /// <summary>The settings of scheduled backups; null if this process writes none.</summary>
     public Backups.BackupSettings? Backup { get; private set; }
 
@@ -141,6 +144,26 @@ internal sealed class RuntimeSettings
         }
 
         return IsClientOnly ? _addresses[group] : [own, .. _addresses[group]];
+    }
+
+    /// <summary>
+    /// Refuses settings with which this process's clients may know only its own, empty server. Akka.Cluster moves shards and
+    /// singletons to a new member at once, whatever its readiness, and each of their requests would fail.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">A group has neither a server list nor discovery.</exception>
+    public void RequireContactsForClusterMember()
+    {
+        foreach (var group in IsClientOnly ? [] : Builder.Groups)
+        {
+            var server = RaftSettings.Create(Config, group.Name);
+            var client = ClientOf(group.Name, []);
+            var hasContacts = !server.InitialConfiguration.IsEmpty || !client.Contacts.IsDefaultOrEmpty;
+            var findsContacts = server.Discovery.Enabled || server.Discovery.Hosts.Length > 0 || client.ClusterRole is not null;
+            RaftSettings.Check(
+                hasContacts || findsContacts, "raft.servers", string.Empty,
+                $"this process joins an Akka.Cluster, whose actors may send to group '{group.Name}' before this server is a "
+                + "member; list the group's current servers, as the other processes do");
+        }
     }
 
     /// <summary>Returns the requests that this process sends to a group; null if they are not known.</summary>
@@ -166,6 +189,13 @@ internal sealed class RuntimeSettings
             throw new RaftConfigurationException(_reader.ToSectionPaths(error.Message), error);
         }
     }
+
+    /// <inheritdoc cref="WithSettingPaths{T}"/>
+    public void WithSettingPaths(Action step) => WithSettingPaths(() =>
+    {
+        step();
+        return this;
+    });
 
     /// <summary>Omits the record of partitions unless the section has such a key, so that their package is not loaded.</summary>
     private static IReadOnlyList<Type> RecordsFor(IConfigurationSection? section)
@@ -258,6 +288,8 @@ internal sealed class RuntimeSettings
 
         IsClientOnly = RaftSettingsReader.ReadValue(
             Config, "raft.client-only", SettingType.Boolean, static one => one.GetBoolean());
+        IsReadyBeforeBootstrap = RaftSettingsReader.ReadValue(
+            Config, "raft.ready-before-bootstrap", SettingType.Boolean, static one => one.GetBoolean());
         if (!IsClientOnly && Builder.Groups.FirstOrDefault(static group => group.IsRemote) is { } remote)
         {
             throw new RaftConfigurationException(

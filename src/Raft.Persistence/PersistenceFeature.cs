@@ -106,8 +106,14 @@ internal sealed class PersistenceFeature(
         return new EntityStore(groups.Partitions?.MapGroup ?? runtime.GetClient(_group), groups);
     }
 
-    private static async Task<HealthCheckResult> CheckHealthAsync(RaftRuntime runtime, CancellationToken cancellationToken)
+    private async Task<HealthCheckResult> CheckHealthAsync(RaftRuntime runtime, CancellationToken cancellationToken)
     {
+        var pending = await RaftHealthCheck.FindPendingBootstrapAsync(runtime, _group, cancellationToken).ConfigureAwait(false);
+        if (pending is { } result)
+        {
+            return result;
+        }
+
         var health = await RaftPersistence.Get(runtime).Groups.CheckAsync(cancellationToken).ConfigureAwait(false);
         var status = health.Status switch
         {

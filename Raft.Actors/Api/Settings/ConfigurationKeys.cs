@@ -39,7 +39,7 @@ internal static class ConfigurationKeys
     private static readonly ImmutableArray<string> SharedKeys =
     [
         "group", "groups", "types", "object-formats", "remoting", "inbound-filter", "tls", "client-only", "persistence",
-        "backup", "node-dispatcher", "state-machine-dispatcher", "disk-dispatcher", "node-mailbox",
+        "backup", "ready-before-bootstrap", "node-dispatcher", "state-machine-dispatcher", "disk-dispatcher", "node-mailbox",
     ];
 
     /// <summary>

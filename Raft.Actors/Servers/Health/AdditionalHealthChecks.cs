@@ -24,6 +24,9 @@ internal sealed class AdditionalHealthChecks : IExtension
     /// <summary>Whether the process has begun to stop. It is then not ready, although it still serves.</summary>
     public bool IsStopping { get; set; }
 
+    /// <summary>Whether a server counts as ready while its group does not exist yet.</summary>
+    public bool IsReadyBeforeBootstrap { get; set; }
+
     public static AdditionalHealthChecks Of(ActorSystem system) => system.WithExtension<AdditionalHealthChecks, Provider>();
 
     private sealed class Provider : ExtensionIdProvider<AdditionalHealthChecks>

@@ -23,6 +23,10 @@ internal static class HealthRules
         _ => null,
     };
 
+    /// <summary>Returns whether a server has read its journal, and has never seen an election or a leader.</summary>
+    public static bool IsBeforeFirstLeader(RaftStatus status) =>
+        status is { Role: not RaftRole.Recovering, Term: <= TermLimits.BootstrapTerm, LastLogIndex: 0 };
+
     /// <summary>Returns why only a process restart can help the node with this status response, or null.</summary>
     public static string? FindLivenessProblem(object? response) => response switch
     {

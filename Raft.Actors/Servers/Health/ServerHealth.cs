@@ -33,7 +33,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         return kind switch
         {
             HealthCheckKind.Live => await CheckLivenessAsync(),
-            HealthCheckKind.Ready => await CheckStatusAsync(FindReadinessProblem),
+            HealthCheckKind.Ready =>
+                await JudgeStatusAsync(status => FindReadinessProblemAsync(status, timeout, cancellationToken)),
             HealthCheckKind.Disk => FindDiskProblem(),
             HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
             HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
@@ -53,10 +54,13 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
             ? HealthRules.FindLivenessProblem(response) ?? await CheckAdditionalAsync()
             : null;
 
-        async Task<string?> CheckStatusAsync(Func<RaftStatus, string?> rule) =>
+        Task<string?> CheckStatusAsync(Func<RaftStatus, string?> rule) =>
+            JudgeStatusAsync(async status => rule(status) ?? await CheckAdditionalAsync());
+
+        async Task<string?> JudgeStatusAsync(Func<RaftStatus, Task<string?>> judge) =>
             await AskStatusAsync(timeout, cancellationToken) switch
             {
-                RaftStatus status => rule(status) ?? await CheckAdditionalAsync(),
+                RaftStatus status => await judge(status),
                 RaftFailure failure => failure.Message,
                 null => $"the node did not respond within {timeout.TotalSeconds:0} s",
                 var other => $"the node responded with {other.GetType().Name} instead of a status",
@@ -64,9 +68,28 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
-    public string? FindReadinessProblem(RaftStatus status) => Registry.IsStopping
-        ? "the server is stopping"
-        : FindMissedRemoval(status) ?? QuarantinedPeers.Of(system).Explain(HealthRules.FindReadinessProblem(status));
+    public async Task<string?> FindReadinessProblemAsync(RaftStatus status, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (Registry.IsStopping)
+        {
+            return "the server is stopping";
+        }
+
+        if (IsExcusedUntilBootstrap(status))
+        {
+            return null;
+        }
+
+        return FindMissedRemoval(status)
+            ?? QuarantinedPeers.Of(system).Explain(HealthRules.FindReadinessProblem(status))
+            ?? await FindAdditionalProblemAsync(HealthCheckKind.Ready, timeout, cancellationToken);
+    }
+
+    /// <summary>Returns whether the server is ready only because <c>raft.ready-before-bootstrap</c> says so.</summary>
+    public async Task<bool> IsExcusedUntilBootstrapAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        Registry is { IsReadyBeforeBootstrap: true, IsStopping: false }
+        && await AskStatusAsync(timeout, cancellationToken) is RaftStatus status
+        && IsExcusedUntilBootstrap(status);
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -79,7 +102,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
     /// Runs the registered check for problems that the group's own node cannot see, such as an unhealthy partition replica.
     /// Returns a description of the problem, or null.
     /// </summary>
-    public async Task<string?> FindAdditionalProblemAsync(
+    private async Task<string?> FindAdditionalProblemAsync(
         HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
         Registry.All.TryGetValue((group, kind), out var check)
             ? await check(timeout, cancellationToken)
@@ -100,6 +123,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         var disk = new DriveInfo(Path.GetFullPath(_storage.Value.Directory));
         return (disk.AvailableFreeSpace, disk.TotalSize);
     }
+
+    private bool IsExcusedUntilBootstrap(RaftStatus status) =>
+        Registry.IsReadyBeforeBootstrap && HealthRules.IsBeforeFirstLeader(status);
 
     /// <summary>Describes the rows of a typed state machine if they have nearly reached their quota; otherwise null.</summary>
     private string? FindFullTables() => Extension?.MetricsOf(group)

@@ -11,8 +11,6 @@ application:
   image: ""
   # The prefix that it passes to MapRaft. It serves HTTP on port 8080.
   path: /raft
-  # The groups that this release adds, separated by commas. Readiness ignores them.
-  newGroups: ""
 
 # Further environment variables, such as Raft__HeartbeatTimeout: 2s. They override those that the chart sets.
 env: {}

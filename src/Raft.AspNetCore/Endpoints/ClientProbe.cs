@@ -15,9 +15,8 @@ internal sealed class ClientProbe(string tag)
 
     public async Task RespondAsync(HttpContext context, RaftRuntime runtime, string? onlyGroup, bool maySeeReason)
     {
-        var excepted = context.Request.Query["except"].ToString().Split(',');
         var checks = RaftHealthCheck.AllOf(runtime.Builder)
-            .Where(check => check.Tags.Contains(tag) && !excepted.Contains(check.Group))
+            .Where(check => check.Tags.Contains(tag))
             .Where(check => onlyGroup is null || check.Group == onlyGroup);
         var results = await Task.WhenAll(checks.Select(check => check.RunAsync(runtime, context.RequestAborted)));
         var failures = Array.FindAll(results, static result => result.Status == HealthStatus.Unhealthy);

@@ -51,9 +51,7 @@ internal sealed class StatusEndpoints(
 
     private async Task<string?> GetOtherGroupsProblemAsync(HealthCheckKind check, HttpContext context)
     {
-        // A group that a release adds cannot bootstrap until the rollout has passed this server.
-        var excepted = context.Request.Query["except"].ToString().Split(',');
-        var problems = await Task.WhenAll(process.OtherGroupsOf(context).Where(other => !excepted.Contains(other.Group)).Select(
+        var problems = await Task.WhenAll(process.OtherGroupsOf(context).Select(
             async other => await other.FindProblemAsync(check, StatusTimeout, context.RequestAborted) is { } problem
                 ? $"{other.Group}: {problem}"
                 : null));
@@ -99,8 +97,9 @@ internal sealed class StatusEndpoints(
     private async Task ReadyAsync(HttpContext context)
     {
         var (status, error) = await GetStatusAsync(context);
-        var reason = status is null ? error : health.FindReadinessProblem(status);
-        reason ??= await health.FindAdditionalProblemAsync(HealthCheckKind.Ready, StatusTimeout, context.RequestAborted);
+        var reason = status is null
+            ? error
+            : await health.FindReadinessProblemAsync(status, StatusTimeout, context.RequestAborted);
         reason ??= await GetOtherGroupsProblemAsync(HealthCheckKind.Ready, context);
         reason = await RedactAsync(reason, context);
         await JsonResponse.WriteAsync(

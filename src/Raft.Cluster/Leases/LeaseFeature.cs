@@ -63,7 +63,14 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
 
     private async Task<HealthCheckResult> ProbeAsync(ActorSystem system)
     {
-        var localAddress = ((ExtendedActorSystem)RaftRuntime.Of(system).ActorSystem).Provider.DefaultAddress.ToString();
+        var runtime = RaftRuntime.Of(system);
+        var group = runtime.Builder.Locks!.Value.Group;
+        if (await RaftHealthCheck.FindPendingBootstrapAsync(runtime, group, default).ConfigureAwait(false) is { } pending)
+        {
+            return pending;
+        }
+
+        var localAddress = ((ExtendedActorSystem)runtime.ActorSystem).Provider.DefaultAddress.ToString();
         try
         {
             var probe = LeaseProvider.Get(system).GetLease($"{localAddress} {ConfigPath} health", ConfigPath, localAddress);

@@ -103,7 +103,7 @@ spec:
             failureThreshold: 6
           # Three failures outlast an election.
           readinessProbe:
-            httpGet: { scheme: {{ $scheme }}, port: web, path: "{{ $path }}/health/ready?except={{ .Values.application.newGroups }}" }
+            httpGet: { scheme: {{ $scheme }}, port: web, path: "{{ $path }}/health/ready" }
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
