@@ -6,6 +6,8 @@
     href: guide/concepts.md
   - name: Tutorial
     href: guide/tutorial.md
+  - name: Raft in your Akka.Cluster
+    href: guide/akka-cluster.md
   - name: State machines
     href: guide/state-machines.md
   - name: Tables

@@ -1,0 +1,63 @@
+using System.Net;
+using Akka.Actor;
+using Akka.Cluster.Hosting;
+using Akka.Cluster.Sharding;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using Raft;
+using Raft.Hosting;
+using Raft.Locks;
+using Shop;
+
+var builder = WebApplication.CreateBuilder(args);
+var cluster = builder.Configuration.GetSection("Cluster");
+var seeds = cluster["Seeds"]!.Split(',').Select(seed => $"akka.tcp://shop@{seed}");
+
+var lease = new RaftLeaseOption();
+builder.Services.AddRaft(raft => raft
+    .AddGroup<Warehouse>("stock")
+    .AddLocks()
+    .AddAkkaLease(lease)
+    .AddSplitBrainResolver());
+
+// Not recommended; the guide compares both ways.
+if (cluster.GetValue<bool>("SharesActorSystem"))
+{
+    builder.Services.AddRaft(raft => raft.UseApplicationActorSystem("shop"));
+}
+
+builder.Services.AddAkka("shop", akka => akka
+    .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
+    .WithRemoting(cluster["Host"]!, cluster.GetValue<int>("Port"))
+    .WithClustering(new ClusterOptions { SeedNodes = [.. seeds] })
+    .WithAkkaClusterReadinessCheck()
+    .WithShardRegion<Cart>(
+        "carts",
+        (_, registry, _) => _ => Props.Create<Cart>(registry.Get<Warehouse>()),
+        HashCodeMessageExtractor.Create(20, message => (message as CartRequest)?.Cart),
+        new ShardOptions { StateStoreMode = StateStoreMode.DData })
+    .WithSingleton<Restocker>(
+        "restocker",
+        (_, registry, _) => Props.Create<Restocker>(registry.Get<Warehouse>()),
+        new ClusterSingletonOptions { LeaseImplementation = lease },
+        createProxyToo: false)
+    .WithActors((system, registry) =>
+    {
+        var server = RaftRuntime.Of(system).GetServer("stock");
+        registry.Register<Display>(system.ActorOf(Props.Create<Display>(registry.Get<Warehouse>(), server), "display"));
+    }));
+
+// An operator runs raftctl on the process's own machine. Use your application's policy instead.
+builder.Services.AddAuthorizationBuilder().AddPolicy("operators", policy => policy.RequireAssertion(request =>
+    request.Resource is HttpContext { Connection.RemoteIpAddress: { } address } && IPAddress.IsLoopback(address)));
+
+var app = builder.Build();
+app.MapRaft(operate: "operators");
+app.MapHealthChecks("/ready", new() { Predicate = check => check.Tags.Contains("ready") });
+app.MapGet("/carts/{cart}/price", (IRequiredActor<Cart> carts, string cart, string item) =>
+    Carts.AskAsync(carts.ActorRef, new GetPrice(cart, item)));
+app.MapPut("/carts/{cart}/orders/{order}", (IRequiredActor<Cart> carts, string cart, string order, string item) =>
+    Carts.AskAsync(carts.ActorRef, new Buy(cart, order, item)));
+app.MapGet("/display", (IRequiredActor<Display> display) => display.ActorRef.Ask<Shown>(new Look(), TimeSpan.FromSeconds(3)));
+app.MapGet("/inventory", (IRaftGroup stock) => stock.ReadAsync(new GetInventory()));
+app.Run();
