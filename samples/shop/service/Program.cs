@@ -29,6 +29,8 @@ if (cluster.GetValue<bool>("SharesActorSystem"))
 builder.Services.AddAkka("shop", akka => akka
     .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
     .WithRemoting(cluster["Host"]!, cluster.GetValue<int>("Port"))
+    // The first seed forms a second cluster if the others do not respond in time. Akka's 5 s are too few on a busy machine.
+    .AddHocon("akka.cluster.seed-node-timeout = 30s", HoconAddMode.Prepend)
     .WithClustering(new ClusterOptions { SeedNodes = [.. seeds] })
     .WithAkkaClusterReadinessCheck()
     .WithShardRegion<Cart>(
