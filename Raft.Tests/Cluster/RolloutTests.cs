@@ -94,7 +94,9 @@ public sealed class RolloutTests : IAsyncLifetime, IDisposable
         await UntilAsync(HealthStatus.Healthy);
 
         await second.StopAsync();
-        await UntilAsync(HealthStatus.Unhealthy);
+        var withoutLeader = await Poll.ReadUntilAsync(
+            () => CheckReadinessAsync(first), static report => report.Entries["raft-shelf-ready"].Status != HealthStatus.Healthy);
+        Assert.Equal(HealthStatus.Unhealthy, withoutLeader.Entries["raft-shelf-ready"].Status);
 
         Task<HealthReport> UntilAsync(HealthStatus status) =>
             Poll.ReadUntilAsync(() => CheckReadinessAsync(first), report => report.Status == status);
