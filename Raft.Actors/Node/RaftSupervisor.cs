@@ -9,6 +9,7 @@ using Raft.Actors.Node.Supervision;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Watching;
+using Raft.Actors.Storage;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -128,6 +129,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 break;
             case JournalNotQuarantined refused:
                 _repair?.OnRefused(refused.Reason);
+                break;
+            case JournalLockLost lost:
+                OnLockLost(lost);
                 break;
             case NodeFailed failed:
                 _health.OnFailed(failed);
@@ -387,15 +391,44 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     /// </summary>
     private void OnJournalTerminated()
     {
-        if (_isStopping)
+        if (!_isStopping)
+        {
+            var plugin = Settings.Journal.Plugin;
+            StopForGood($"its journal actor ({plugin}) was stopped, and only a process restart creates a new one");
+        }
+    }
+
+    /// <summary>
+    /// Stops the node, because even an idle one acknowledges heartbeats and entries that it has stored earlier. The next node
+    /// recovers only if no other process has opened the journal.
+    /// </summary>
+    private void OnLockLost(JournalLockLost lost)
+    {
+        if (_health.IsPermanentlyDown)
         {
             return;
         }
 
-        var reason = $"its journal actor ({Settings.Journal.Plugin}) was stopped, and only a process restart creates a new one";
+        if (lost.IsPermanent)
+        {
+            StopForGood(lost.Reason);
+        }
+        else
+        {
+            StopNode(lost.Reason);
+        }
+    }
+
+    private void StopForGood(string reason)
+    {
         _health.MarkPermanentlyDown(reason);
         _logger.Error("{Server} is permanently down: {Reason}", Settings.PersistenceId, reason);
         Timers.Cancel(Tick.Restart);
+        StopNode(reason);
+    }
+
+    private void StopNode(string reason)
+    {
         if (_node is not null)
         {
             _health.OnFailed(new NodeFailed(reason, _ => new StorageFailed(reason, RaftOutcome.Unknown)));

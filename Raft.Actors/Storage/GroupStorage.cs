@@ -79,6 +79,11 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     {
     }
 
+    /// <summary>Reports each loss of the lock, on any thread. Only a lock on a database server can be lost.</summary>
+    public virtual void WatchLock(Action<JournalLockLost> onLost)
+    {
+    }
+
     /// <inheritdoc />
     public abstract void Dispose();
 

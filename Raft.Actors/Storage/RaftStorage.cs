@@ -188,7 +188,7 @@ public sealed class RaftStorage : IDisposable
 
     /// <summary>
     /// Releases the storage when an actor system terminates: after its actors have stopped and before
-    /// <see cref="ActorSystem.WhenTerminated"/> completes.
+    /// <see cref="ActorSystem.WhenTerminated"/> completes. Until then, its servers stop while their lock in PostgreSQL is lost.
     /// </summary>
     /// <param name="system">
     /// The actor system that uses the storage. If it has already terminated, the storage is released immediately.
@@ -196,6 +196,11 @@ public sealed class RaftStorage : IDisposable
     public void ReleaseWith(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
+        foreach (var group in _groups)
+        {
+            group.WatchLock(lost => system.ActorSelection($"/user/{ServerPath.NameOf(group.Group)}").Tell(lost));
+        }
+
         ReleaseOnTermination(system, Dispose);
     }
 

@@ -91,8 +91,8 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
         var role = "role_" + Guid.NewGuid().ToString("N");
         Execute(
             connectionInfo.ConnectionString,
-            $"CREATE ROLE {role} LOGIN PASSWORD 'secret'; GRANT SELECT, INSERT, UPDATE, DELETE ON raft_journal, raft_snapshots "
-                + $"TO {role}; "
+            $"CREATE ROLE {role} LOGIN PASSWORD 'secret'; GRANT SELECT, INSERT, UPDATE, DELETE ON raft_journal, raft_snapshots, "
+                + $"raft_owners TO {role}; "
             + "REVOKE CREATE ON SCHEMA public FROM PUBLIC");
         connectionInfo.Username = role;
         connectionInfo.Password = "secret";
@@ -125,35 +125,6 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
         }
 
         RaftStorage.Open(Settings, N1, group).Dispose();
-    }
-
-    [PostgresFact]
-    public async Task Writes_resume_and_fencing_holds_after_the_database_drops_all_sessions()
-    {
-        var connectionInfo = CreateDatabase();
-        var settings = Settings with { ConnectionString = connectionInfo };
-        await using var first = StorageHarness.Start(settings, "kv");
-        var probe = first.Probe("kv");
-        await StorageHarness.Write(probe, "a");
-        Execute(
-            postgres.ConnectionString,
-            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
-                + $"'{new NpgsqlConnectionStringBuilder(connectionInfo).Database}'");
-        probe.Tell(new JournalProbe.Write("on a session that is gone"), Akka.Actor.ActorRefs.NoSender);
-        await first.Failure();
-
-        // Restart the actor, as the supervisor would. The lock was released with its database session, so a second process
-        // can start ...
-        probe = first.Probe("kv");
-        await StorageHarness.Read(probe);
-        await using var second = StorageHarness.Start(settings, "kv");
-        Assert.Equal(2, await StorageHarness.Write(second.Probe("kv"), "b"));
-
-        // ... and the first process's next write fails.
-        probe.Tell(new JournalProbe.Write("c"), Akka.Actor.ActorRefs.NoSender);
-        Assert.Contains("unique", (await first.Failure()).ToString(), StringComparison.Ordinal);
-        Assert.Equal(
-            1, second.Query<int>(RaftStorage.JournalPlugin("kv"), "SELECT COUNT(*) FROM raft_journal WHERE sequence_number = 2"));
     }
 
     [PostgresFact]
@@ -249,18 +220,16 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     public void Connection_defaults_apply_only_to_options_that_the_user_has_not_set()
     {
         var completed = PostgresGroupStorage.WithDefaults("Host=x;MaxAutoPrepare=5");
-        Assert.Equal(
-            (5, true, 10, 5), (completed.MaxAutoPrepare, completed.NoResetOnClose, completed.CommandTimeout, completed.Timeout));
-        completed = PostgresGroupStorage.WithDefaults("Host=x;No Reset On Close=false;Command Timeout=3;Timeout=2");
-        Assert.Equal(
-            (20, false, 3, 2), (completed.MaxAutoPrepare, completed.NoResetOnClose, completed.CommandTimeout, completed.Timeout));
+        Assert.Equal((5, 10, 5), (completed.MaxAutoPrepare, completed.CommandTimeout, completed.Timeout));
+        completed = PostgresGroupStorage.WithDefaults("Host=x;Command Timeout=3;Timeout=2");
+        Assert.Equal((20, 3, 2), (completed.MaxAutoPrepare, completed.CommandTimeout, completed.Timeout));
     }
 
     [Fact]
     public void Advisory_lock_key_is_a_stable_XXH3_hash()
     {
-        Assert.Equal(0x2D06800538D394C2, PostgresGroupStorage.LockKey(string.Empty)); // published XXH3 test vector
-        Assert.NotEqual(PostgresGroupStorage.LockKey("raft/kv/n1"), PostgresGroupStorage.LockKey("raft/kv/n2"));
+        Assert.Equal(0x2D06800538D394C2, PostgresLock.KeyOf(string.Empty)); // published XXH3 test vector
+        Assert.NotEqual(PostgresLock.KeyOf("raft/kv/n1"), PostgresLock.KeyOf("raft/kv/n2"));
     }
 
     private RaftStorageSettings Unreachable(string connectionString) => Settings with { ConnectionString = connectionString };

@@ -1,9 +1,8 @@
 using System.Data.Common;
 using System.Globalization;
-using System.IO.Hashing;
 using System.Net.Sockets;
-using System.Text;
 using LinqToDB;
+using LinqToDB.DataProvider.PostgreSQL;
 using Npgsql;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
@@ -13,37 +12,36 @@ using Raft.Sql.Tables;
 namespace Raft.Sql.Postgres;
 
 /// <summary>
-/// A group's storage in PostgreSQL. All groups and servers that use the same database share two tables, and the persistence
+/// A group's storage in PostgreSQL. All groups and servers that use the same database share its tables, and the persistence
 /// ID is part of each key. A table per group would require mapping group names to table names, and would gain nothing,
 /// because concurrent writers to one PostgreSQL table do not block each other.
 /// </summary>
 /// <remarks>
-/// Exclusive access is enforced by an advisory lock on a dedicated session. If that session drops (PostgreSQL restarts, or a
-/// network failure outlasts the keepalives), the lock is lost and is not reacquired, while the node keeps running. A second
-/// process could then start as the same server. The unique index on persistence ID and sequence number still applies: the
-/// process that writes second fails, stops, and recovers the other's writes before it sends any message. No vote or entry is
-/// therefore acknowledged twice, but the two processes keep making each other fail until one is stopped.
+/// <see cref="PostgresLock"/> keeps other processes out. While the database is down, only the lock on the server's directory
+/// does, so an offline command on the same volume is refused even then.
 /// <para>A connection pooler such as pgbouncer must run in session mode, and all servers must connect to the primary.</para>
 /// </remarks>
 internal sealed class PostgresGroupStorage : GroupStorage
 {
-    private readonly NpgsqlConnection _lock;
+    private readonly PostgresLock _lock;
+    private readonly DirectoryLock? _directoryLock;
+    private readonly NpgsqlDataSource _pool;
     private readonly DataOptions _database;
     private readonly SqlPlugins _plugins;
 
     private PostgresGroupStorage(
-        string group,
-        ServerId server,
-        NpgsqlConnectionStringBuilder target,
-        string location,
-        NpgsqlConnection lockConnection,
-        SqlPlugins plugins)
+        string group, ServerId server, string location, PostgresLock held, DirectoryLock? directoryLock, SqlPlugins plugins)
         : base(group, server)
     {
         Location = location;
-        _lock = lockConnection;
+        _lock = held;
+        _directoryLock = directoryLock;
         _plugins = plugins;
-        _database = new DataOptions().UseConnectionString(ProviderName.PostgreSQL15, target.ConnectionString);
+        _pool = held.CreatePool();
+        _database = new DataOptions()
+            .UseConnectionString(ProviderName.PostgreSQL15, _pool.ConnectionString)
+            .UseDataProvider(PostgreSQLTools.GetDataProvider(PostgreSQLVersion.v15))
+            .UseConnectionFactory(_ => _pool.CreateConnection());
     }
 
     public override string Location { get; }
@@ -57,6 +55,9 @@ internal sealed class PostgresGroupStorage : GroupStorage
             {
                 DatabaseMarker.Write(settings, group, server, schema);
             }
+
+            var directory = Path.Combine(settings.Directory, group, server.Value);
+            return DirectoryStorage.OpenChecked(settings, group, server, () => DirectoryLock.Acquire(directory, group, server));
         });
 
     /// <summary>Opens the existing storage of a stopped server, without creating tables.</summary>
@@ -69,27 +70,33 @@ internal sealed class PostgresGroupStorage : GroupStorage
             {
                 throw new RaftConfigurationException(
                     $"raft.storage.connection-string: server {server} of group {group} has no journal there "
-                    + $"(there is no table {JournalTable.Name})");
+                    + $"(there is no table {JournalTable.Name}, {SnapshotTable.Name} or {JournalOwnerTable.Name})");
             }
+
+            // The command may run on another machine, which has no such directory.
+            return DirectoryLock.AcquireShared(Path.Combine(settings.Directory, group, server.Value), group, server, out _);
         });
 
     private static PostgresGroupStorage Open(
-        RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins, Action<NpgsqlConnection, string> prepare)
+        RaftStorageSettings settings,
+        string group,
+        ServerId server,
+        SqlPlugins plugins,
+        Func<NpgsqlConnection, string, DirectoryLock?> prepare)
     {
         var target = WithDefaults(settings.ConnectionString);
         var location = $"database {target.Database ?? target.Username} at {target.Host}:{target.Port}";
-        var connection = new NpgsqlConnection(LockConnectionString(target));
+        DirectoryLock? directoryLock = null;
+        var held = new PostgresLock(target, group, server, location);
         try
         {
-            connection.Open();
-            RequireDurability(connection, location);
-            AcquireLock(connection, group, server, location);
-            prepare(connection, $"schema {FindSchema(connection)} of {location}");
-            return new PostgresGroupStorage(group, server, target, location, connection, plugins);
+            held.Acquire(connection => directoryLock = prepare(connection, $"schema {FindSchema(connection)} of {location}"));
+            return new PostgresGroupStorage(group, server, location, held, directoryLock, plugins);
         }
         catch (Exception error)
         {
-            connection.Dispose();
+            held.Dispose();
+            directoryLock?.Dispose();
             if (error is DbException or SocketException or TimeoutException or IOException)
             {
                 throw new RaftConfigurationException(
@@ -102,7 +109,15 @@ internal sealed class PostgresGroupStorage : GroupStorage
         }
     }
 
-    public override void Dispose() => _lock.Dispose();
+    /// <inheritdoc />
+    public override void WatchLock(Action<JournalLockLost> onLost) => _lock.Lost += onLost;
+
+    public override void Dispose()
+    {
+        _pool.Dispose();
+        _lock.Dispose();
+        _directoryLock?.Dispose();
+    }
 
     /// <inheritdoc />
     public override IEnumerable<JournalRow> ReadJournal()
@@ -125,15 +140,9 @@ internal sealed class PostgresGroupStorage : GroupStorage
     /// <summary>Opens a read-only connection.</summary>
     private NpgsqlConnection OpenReader()
     {
-        var connection = new NpgsqlConnection(
-            new NpgsqlConnectionStringBuilder(_database.ConnectionOptions.ConnectionString)
-            {
-                Pooling = false,
-                NoResetOnClose = false,
-            }.ConnectionString);
+        var connection = _lock.OpenSession();
         try
         {
-            connection.Open();
             Execute(connection, "SET default_transaction_read_only = on");
             return connection;
         }
@@ -155,7 +164,6 @@ internal sealed class PostgresGroupStorage : GroupStorage
         {
             var builder = new NpgsqlConnectionStringBuilder(connectionString);
             Default("Max Auto Prepare", 20);
-            Default("No Reset On Close", true);
             Default("Command Timeout", 10);
             Default("Timeout", 5);
             RaftSettings.Check(
@@ -181,112 +189,13 @@ internal sealed class PostgresGroupStorage : GroupStorage
         }
     }
 
-    /// <summary>Computes the advisory lock key with 64-bit XXH3, which is stable across processes and versions.</summary>
-    internal static long LockKey(string persistenceId) =>
-        unchecked((long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(persistenceId)));
-
-    // The lock lasts as long as its session, so this connection is kept open and unpooled. Both sides send keepalives;
-    // otherwise PostgreSQL would take two hours to detect a dead host, and would hold its lock until then.
-    private static string LockConnectionString(NpgsqlConnectionStringBuilder target)
-    {
-        var name = string.Create(CultureInfo.InvariantCulture, $"raft pid {Environment.ProcessId} on {Environment.MachineName}");
-        return new NpgsqlConnectionStringBuilder(target.ConnectionString)
-        {
-            Pooling = false,
-            Multiplexing = false,
-            MaxAutoPrepare = 0,
-            NoResetOnClose = false,
-            KeepAlive = 10,
-            ApplicationName = name.Length > 63 ? name[..63] : name,
-        }.ConnectionString;
-    }
-
-    private static void RequireDurability(NpgsqlConnection connection, string location)
-    {
-        using var command = new NpgsqlCommand(
-            "SELECT current_setting('fsync'), current_setting('synchronous_commit'), pg_is_in_recovery()", connection);
-        using var reader = command.ExecuteReader();
-        reader.Read();
-        Require("fsync", reader.GetString(0) != "off");
-        Require("synchronous_commit", reader.GetString(1) != "off");
-        if (reader.GetBoolean(2))
-        {
-            throw new RaftConfigurationException(
-                $"raft.storage.connection-string: {location} is a read-only standby; connect to the primary");
-        }
-
-        void Require(string setting, bool isEnabled)
-        {
-            if (!isEnabled)
-            {
-                throw new RaftConfigurationException(
-                    $"raft.storage.connection-string: {location} runs with {setting}=off, and could lose an acknowledged write; "
-                    + $"set {setting}=on there");
-            }
-        }
-    }
-
-    private static void AcquireLock(NpgsqlConnection connection, string group, ServerId server, string location)
-    {
-        var key = LockKey(PersistenceIdOf(group, server));
-        Execute(
-            connection,
-            "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3; "
-            + "SET lock_timeout = '2s'");
-        try
-        {
-            // Waits briefly (lock_timeout), because the session of a process that was just killed may still be open.
-            using var command = new NpgsqlCommand("SELECT pg_advisory_lock(@key)", connection);
-            command.Parameters.AddWithValue("key", key);
-            command.ExecuteNonQuery();
-        }
-        catch (PostgresException held) when (held.SqlState == PostgresErrorCodes.LockNotAvailable)
-        {
-            throw new JournalInUseException(
-                $"{DescribeLockHolder(connection, key)} is running server {server} of group {group} on {location}; "
-                    + "stop it first, "
-                + "or give this server an id or a database of its own (raft.server-id, raft.storage.connection-string)",
-                held);
-        }
-
-        Execute(connection, "SET lock_timeout = 0");
-    }
-
-    private static string DescribeLockHolder(NpgsqlConnection connection, long key)
-    {
-        using var command = new NpgsqlCommand(
-            """
-            SELECT a.application_name, a.client_addr::text, a.backend_start
-            FROM pg_locks l JOIN pg_stat_activity a ON a.pid = l.pid
-            WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 1 AND l.database = a.datid
-              AND a.datname = current_database() AND l.classid::bigint = @high AND l.objid::bigint = @low
-            """,
-            connection);
-        command.Parameters.AddWithValue("high", (key >> 32) & 0xFFFFFFFFL);
-        command.Parameters.AddWithValue("low", key & 0xFFFFFFFFL);
-        using var reader = command.ExecuteReader();
-        if (!reader.Read())
-        {
-            return "another process";
-        }
-
-        // These columns are null for a user who is not allowed to see the lock holder's session.
-        var name = reader.IsDBNull(0) ? "of another user" : reader.GetString(0);
-        var address = reader.IsDBNull(1) ? "a local socket" : reader.GetString(1);
-        var since = reader.IsDBNull(2)
-            ? "an unknown time"
-            : reader.GetDateTime(2).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-        return $"another process ({name}, connected from {address} since {since})";
-    }
-
     // Runs under an advisory lock, because CREATE TABLE IF NOT EXISTS fails when two sessions run it concurrently. The
     // statement is skipped if the tables exist, because it requires the CREATE privilege even then.
     private static void CreateTables(NpgsqlConnection connection)
     {
         using var transaction = connection.BeginTransaction();
-        Execute(
-            connection,
-            string.Create(CultureInfo.InvariantCulture, $"SELECT pg_advisory_xact_lock({LockKey("raft/schema")})"));
+        var key = PostgresLock.KeyOf("raft/schema");
+        Execute(connection, string.Create(CultureInfo.InvariantCulture, $"SELECT pg_advisory_xact_lock({key})"));
         if (!HasTables(connection))
         {
             Execute(connection, TableSchema.Postgres);
@@ -312,7 +221,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
     private static bool HasTables(NpgsqlConnection connection)
     {
         using var command = new NpgsqlCommand(
-            $"SELECT to_regclass('{JournalTable.Name}') IS NOT NULL AND to_regclass('{SnapshotTable.Name}') IS NOT NULL",
+            $"SELECT to_regclass('{JournalTable.Name}') IS NOT NULL AND to_regclass('{SnapshotTable.Name}') IS NOT NULL "
+                + $"AND to_regclass('{JournalOwnerTable.Name}') IS NOT NULL",
             connection);
         return command.ExecuteScalar() is true;
     }

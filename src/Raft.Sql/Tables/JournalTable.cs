@@ -38,6 +38,12 @@ internal static class JournalTable
     }
 }
 
+/// <summary>The table in PostgreSQL that records which process has opened each journal last.</summary>
+internal static class JournalOwnerTable
+{
+    public const string Name = "raft_owners";
+}
+
 /// <summary>The table that stores snapshot chunks.</summary>
 internal static class SnapshotTable
 {

@@ -61,5 +61,9 @@ internal static class TableSchema
             manifest        text    NULL,
             serializer_id   integer NULL,
             PRIMARY KEY (persistence_id, sequence_number));
+        CREATE TABLE IF NOT EXISTS {JournalOwnerTable.Name} (
+            persistence_id  text    NOT NULL PRIMARY KEY,
+            token           uuid    NOT NULL,
+            process         text    NOT NULL);
         """;
 }
