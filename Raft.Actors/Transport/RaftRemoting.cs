@@ -13,6 +13,13 @@ public static class RaftRemoting
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
+    // An actor system has one of each, so Raft cannot keep these to its own traffic.
+    private static readonly string[] SharedKeys =
+    [
+        "akka.scheduler.implementation", "akka.coordinated-shutdown.phases.before-service-unbind.timeout",
+        $"{Tcp}.transport-class", $"{Tcp}.maximum-frame-size",
+    ];
+
     /// <summary>
     /// The recommended Akka.Remote settings. Use them as a fallback of the actor system's configuration; the Raft.Hosting
     /// builder does this automatically.
@@ -33,6 +40,15 @@ public static class RaftRemoting
     public static Config Defaults { get; } =
         ConfigurationFactory.FromResource("Raft.Actors.remoting.conf", typeof(RaftRemoting).Assembly)
             .WithFallback(GroupSections.WrapSection("akka", RaftSettings.DefaultConfig().GetValue("akka")));
+
+    /// <summary>
+    /// The part of <see cref="Defaults"/> for an actor system that the application uses too. It omits the settings of
+    /// connections, because Raft opens its own there.
+    /// </summary>
+    internal static Config SharedDefaults { get; } = ConfigurationFactory
+        .ParseString(string.Join('\n', SharedKeys.Select(static key => $"{key} = {HoconText.Quote(Defaults.GetString(key))}")))
+        .WithFallback(GroupSections.WrapSection("akka", RaftSettings.DefaultConfig().GetValue("akka")))
+        .WithFallback("raft.remoting.separate-connections = on");
 
     /// <summary>
     /// Loads this server's certificate and the trusted certificate authorities, to report configuration errors before

@@ -34,7 +34,8 @@ public sealed class SettingFormsTests
             "Integer: disk-dispatcher.dedicated-threads.count disk-dispatcher.throughput node-dispatcher.throughput "
                 + "node-mailbox.max-requests state-machine-dispatcher.dedicated-threads.count "
                 + "state-machine-dispatcher.throughput",
-            "Boolean: client-only inbound-filter.application-messages inbound-filter.enabled tls.clients-in-cluster tls.insecure",
+            "Boolean: client-only inbound-filter.application-messages inbound-filter.enabled remoting.separate-connections "
+                + "tls.clients-in-cluster tls.insecure",
             "Choice: remoting.transport tls.clients tls.default-role tls.identities",
             "Choices: object-formats",
             "List: inbound-filter.serializers types",

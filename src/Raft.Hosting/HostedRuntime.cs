@@ -25,6 +25,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
     private readonly Lock _gate = new();
     private AkkaConfigurationBuilder? _akka;
     private PreparedServers? _prepared;
+    private ApplicationChanges? _changes;
     private ActorSystem? _application;
     private DeferredShutdownAkkaService? _applicationService;
 
@@ -97,6 +98,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
             ThrowIfConflicting(akka);
             _akka = akka;
+            var before = akka.Configuration.GetOrElse(Akka.Configuration.Config.Empty);
             var settings = _settings.Value;
             if (_builder.UsesApplicationActorSystem)
             {
@@ -105,6 +107,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
             akka.AddHocon(RuntimeSettings.NoShutdownHook, HoconAddMode.Prepend).WithActors((system, _) => Attach(system));
             _builder.Features.ForEach(feature => feature.Configure(akka, settings.Config));
+            _changes = new ApplicationChanges(before, akka.Configuration.Value);
 
             // Add the setup last, so that an actor system whose configuration failed is never mistaken for a configured one.
             akka.AddSetup(this);
@@ -244,6 +247,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             return;
         }
 
+        _changes!.Log(application);
         (_logging as ApplicationLog)?.Connect(application);
         var runtime = Runtime;
         foreach (var groups in _builder.Groups.GroupBy(static group => group.Registration?.Key))

@@ -338,6 +338,7 @@ public sealed class RaftBuilder
     /// system, which keeps running if the application's cluster member is downed, and does not affect the application's
     /// transport. With this call, locks that are still held at shutdown expire instead of being released, and the inbound
     /// filter admits all messages for the application's actors (<c>raft.inbound-filter.application-messages</c>).
+    /// The system also gets Raft's scheduler, transport and frame size, and logs each changed setting at its start.
     /// </summary>
     /// <param name="name">
     /// The actor system name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.

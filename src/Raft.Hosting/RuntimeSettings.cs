@@ -274,7 +274,8 @@ internal sealed class RuntimeSettings
             ? null
             : Backups.BackupSettings.Read(Config, [.. Builder.Groups.Select(static group => group.Name)]);
         _ = PayloadCodec.Of(Config);
-        Config = Config.WithFallback(ListenSettings()).WithFallback(RaftRemoting.Defaults);
+        Config = Config.WithFallback(ListenSettings())
+            .WithFallback(Builder.UsesApplicationActorSystem ? RaftRemoting.SharedDefaults : RaftRemoting.Defaults);
         RaftSettings.Check(
             Config.GetBoolean($"{ListeningAddress.Tcp}.enable-ssl", false)
                 || IdentitySettings.Create(Config).AuthorityFiles.IsEmpty,

@@ -64,7 +64,10 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
         _filter?.SetLocalAddress(address);
 
         // An adapter must see every message.
-        _bypass = new QuarantineBypass(System, address, _hasAdapters ? null : _inner as SocketTransport, OnClosedAsync);
+        _bypass = new QuarantineBypass(System, address, _hasAdapters ? null : _inner as SocketTransport, OnClosedAsync)
+        {
+            NextDelay = new ReconnectBackoff().NextDelay,
+        };
         var listener = new TaskCompletionSource<IAssociationEventListener>();
         _ = listener.Task.ContinueWith(
             listenerTask => inner.TrySetResult(new WrappingListener(this, listenerTask.Result)),

@@ -26,6 +26,9 @@ internal sealed class QuarantinedPeers(ExtendedActorSystem system) : IExtension
     /// <summary>Returns whether Raft's messages to a peer do not depend on Akka.Remote's connections.</summary>
     public bool IsBypassed(Address peer) => _bypassed.ContainsKey(peer);
 
+    /// <summary>Returns whether a quarantine has refused a connection with a peer, and none was accepted since.</summary>
+    public bool IsRefused(Address peer) => _refusedAt.ContainsKey(peer);
+
     public void OnRefused(Address peer)
     {
         if (_refusedAt.Count >= MaxPeers)

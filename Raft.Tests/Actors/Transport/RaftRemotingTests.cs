@@ -15,9 +15,9 @@ namespace Raft.Tests.Actors.Transport;
 public sealed class RaftRemotingTests
 {
     [Fact]
-    public async Task Remoting_defaults_allow_fast_reconnection_after_a_network_failure()
+    public void Remoting_defaults_allow_fast_reconnection_after_a_network_failure()
     {
-        var remote = await RemoteAsync(static (akka, provider) => WithClient(akka, provider));
+        var remote = RaftRemoting.Defaults.GetConfig("akka.remote");
         Assert.False(remote.GetBoolean("use-passive-connections", true));
         Assert.Equal(TimeSpan.FromMilliseconds(1), remote.GetTimeSpan("retry-gate-closed-for"));
         Assert.Equal(TimeSpan.FromSeconds(10), remote.GetTimeSpan("transport-failure-detector.acceptable-heartbeat-pause"));
@@ -28,12 +28,12 @@ public sealed class RaftRemotingTests
     [InlineData(false)]
     public async Task Application_remoting_settings_override_the_defaults(bool before)
     {
-        const string applicationHocon = "akka.remote.use-passive-connections = on";
+        const string applicationHocon = "akka.remote.dot-netty.tcp.maximum-frame-size = 1MiB";
         var remote = await RemoteAsync((akka, provider) => _ = before
             ? WithClient(akka.AddHocon(applicationHocon, HoconAddMode.Prepend), provider)
             : WithClient(akka, provider).AddHocon(applicationHocon, HoconAddMode.Prepend));
-        Assert.True(remote.GetBoolean("use-passive-connections"));
-        Assert.Equal(TimeSpan.FromMilliseconds(1), remote.GetTimeSpan("retry-gate-closed-for"));
+        Assert.Equal(1 << 20, remote.GetByteSize("dot-netty.tcp.maximum-frame-size"));
+        Assert.Contains("RaftTransport", remote.GetString("dot-netty.tcp.transport-class"), StringComparison.Ordinal);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Raft.Actors.Transport.Classic.FastPath;
@@ -39,11 +40,13 @@ internal sealed class BypassConnection(
     /// <summary>Completes with true at the peer's first heartbeat, or with false if the connection closes before.</summary>
     public Task<bool> Accepted => _accepted.Task;
 
-    /// <summary>Sends and expects heartbeats, with Akka.Remote's settings for them, until the connection has closed.</summary>
-    public async Task MonitorAsync(ActorSystem system)
+    /// <summary>Sends and expects heartbeats until the connection has closed.</summary>
+    /// <param name="system">The actor system.</param>
+    /// <param name="config">The configuration whose transport failure detector applies.</param>
+    public async Task MonitorAsync(ActorSystem system, Config config)
     {
-        var interval = system.Settings.Config.GetTimeSpan($"{Detector}.heartbeat-interval");
-        var limit = 1 + (system.Settings.Config.GetTimeSpan($"{Detector}.acceptable-heartbeat-pause") / interval);
+        var interval = config.GetTimeSpan($"{Detector}.heartbeat-interval");
+        var limit = 1 + (config.GetTimeSpan($"{Detector}.acceptable-heartbeat-pause") / interval);
         try
         {
             var heartbeats = system.Scheduler.Advanced.ScheduleRepeatedlyCancelable(interval, interval, () => OnInterval(limit));

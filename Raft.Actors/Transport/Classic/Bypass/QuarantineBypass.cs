@@ -20,9 +20,15 @@ namespace Raft.Actors.Transport.Classic.Bypass;
 /// <remarks>
 /// A bypass that closes is not reopened here. Messages go to Akka.Remote again, which either reaches a restarted peer or is
 /// refused once more. TLS and the inbound filter apply as to any connection. Thread-safe.
+/// <para>With <c>raft.remoting.separate-connections</c>, a bypass opens without a quarantine, for the first message of the
+/// library that finds none. Akka.Remote's gate, for example, then holds back only the application's messages.</para>
 /// </remarks>
 internal sealed class QuarantineBypass
 {
+    // The values of remoting.conf. The application's own detector may tolerate minutes of silence.
+    private static readonly Akka.Configuration.Config SeparateDetector =
+        "akka.remote.transport-failure-detector { heartbeat-interval = 1s, acceptable-heartbeat-pause = 10s }";
+
     private readonly ExtendedActorSystem _system;
     private readonly Address _self;
     private readonly SocketTransport? _transport;
@@ -33,6 +39,7 @@ internal sealed class QuarantineBypass
     private readonly LogRateLimiter _logLimit = new();
     private readonly FrameRules _rules = new(new InboundFilterSettings());
     private readonly ConcurrentDictionary<Address, bool> _running = new();
+    private readonly bool _isSeparate;
 
     /// <summary>Creates the bypass of a transport that listens.</summary>
     /// <param name="system">The actor system.</param>
@@ -49,7 +56,15 @@ internal sealed class QuarantineBypass
         _connections = FastPathConnections.Of(system);
         _log = Akka.Event.Logging.GetLogger(system, typeof(QuarantineBypass));
         _rules.SetLocalAddress(self);
+        _isSeparate = IsSupported && system.Settings.Config.GetBoolean("raft.remoting.separate-connections", false);
+        if (_isSeparate)
+        {
+            _connections.OpenBypass = OpenSeparately;
+        }
     }
+
+    /// <summary>Records an attempt to open a bypass to a transport address, and returns how long it must wait.</summary>
+    public required Func<Address, TimeSpan> NextDelay { get; init; }
 
     public bool IsSupported => _transport is not null;
 
@@ -61,9 +76,9 @@ internal sealed class QuarantineBypass
         {
             LogFailure(remote, "this process's transport does not support it");
         }
-        else if (_running.Count < QuarantinedPeers.MaxPeers && _running.TryAdd(remote, true))
+        else
         {
-            _ = RunAsync(remote);
+            Open(remote);
         }
     }
 
@@ -80,6 +95,12 @@ internal sealed class QuarantineBypass
         var connection = Start(socket, remote, Deliver);
         filtered.Write(ControlFrame.Heartbeat);
         NotifyReset(connection);
+        if (_isSeparate)
+        {
+            // A client gets only responses, which open no bypass, because most clients could not accept it.
+            Open(remote);
+        }
+
         return connection;
 
         // The default rules apply even if the inbound filter is off, or admits the application's messages.
@@ -92,10 +113,28 @@ internal sealed class QuarantineBypass
         }
     }
 
+    private void OpenSeparately(Address system)
+    {
+        if (system.HasGlobalScope && system.Protocol == $"akka.{_self.Protocol}")
+        {
+            Open(system.WithProtocol(_self.Protocol));
+        }
+    }
+
+    private void Open(Address remote)
+    {
+        if (!_running.ContainsKey(remote) && _running.Count < QuarantinedPeers.MaxPeers && _running.TryAdd(remote, true))
+        {
+            _ = RunAsync(remote);
+        }
+    }
+
     private async Task RunAsync(Address remote)
     {
         try
         {
+            // Leave the caller's thread even without a delay, because it may be a node's.
+            await Task.Delay(NextDelay(remote)).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var socket = (SocketConnection)await _transport!.Associate(remote).ConfigureAwait(false);
             socket.Write(ControlFrame.EncodeBypassHandshake(_self));
             var connection = Start(socket, remote, deliver: null);
@@ -126,7 +165,7 @@ internal sealed class QuarantineBypass
         var self = InboundFilter.ToActorSystemAddress(_self);
         var peer = InboundFilter.ToActorSystemAddress(remote);
         var connection = new BypassConnection(socket, self, peer, _transport!.MaximumPayloadBytes, deliver);
-        _ = connection.MonitorAsync(_system);
+        _ = connection.MonitorAsync(_system, _isSeparate ? SeparateDetector : _system.Settings.Config);
         return connection;
     }
 
@@ -135,7 +174,7 @@ internal sealed class QuarantineBypass
         _connections.RegisterBypass(connection);
         _peers.OnBypassOpened(connection.System);
         NotifyReset(connection);
-        if (_logLimit.ShouldLog(connection.System, LogRateLimiter.SystemTime, out _))
+        if (_peers.IsRefused(connection.System) && _logLimit.ShouldLog(connection.System, LogRateLimiter.SystemTime, out _))
         {
             _log.Warning(
                 "bypassed Akka.Remote's quarantine of the link to {Peer} for Raft's servers and clients. The application's own "
@@ -156,7 +195,9 @@ internal sealed class QuarantineBypass
 
     private void LogFailure(Address remote, string reason)
     {
-        if (_logLimit.ShouldLog(remote, LogRateLimiter.SystemTime, out _))
+        // Without a quarantine, the peer is simply down, or is reached through Akka.Remote.
+        if (_peers.IsRefused(InboundFilter.ToActorSystemAddress(remote))
+            && _logLimit.ShouldLog(remote, LogRateLimiter.SystemTime, out _))
         {
             _log.Warning(
                 "failed to bypass Akka.Remote's quarantine of the link to {Peer} ({Reason}): {Remedy}",

@@ -31,8 +31,11 @@ internal sealed class BoundedRemoteRef(IActorRef remote, FastPathConnections con
             ReadResult read => RequestRules.SizeOf(read.Encoded?.PayloadOf(read.Result) ?? read.Result),
             _ => 0,
         };
-        var isDropped = bytes > RemoteResponseRef.SmallResponseBytes
-            && connections.Find(Path.Address)?.Backlog?.TryAdd(bytes) == false;
+
+        // A bypass has a limit of its own, and Akka.Remote would never write what its backlog had counted.
+        var takesBypass = remote is FastPathActorRef && connections.HasBypass(Path.Address);
+        var isDropped = bytes > RemoteResponseRef.SmallResponseBytes && !takesBypass
+            && connections.FindBacklog(Path.Address)?.TryAdd(bytes) == false;
         remote.Tell(isDropped ? RemoteResponseRef.DropResult(message) : message, sender);
     }
 }

@@ -9,8 +9,8 @@ namespace Raft.Actors.Transport.Classic.FastPath;
 /// <summary>
 /// A reference to a remote actor that writes peer messages, and the requests of the library's clients, directly to an open
 /// connection. It falls back to Akka.Remote's reference for other messages, and while no connection is open. A message can
-/// therefore overtake an earlier one, as it can when that one is retried or forwarded. During a quarantine, all of the
-/// library's messages take the bypass, so the library must reach every remote actor through this class.
+/// therefore overtake an earlier one, as it can when that one is retried or forwarded. While a bypass is open, all of the
+/// library's messages take it, so the library must reach every remote actor through this class.
 /// </summary>
 internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections connections, PayloadCodec codec) : MinimalActorRef
 {
@@ -85,6 +85,12 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
+        if (connections.OpenBypass is { } openBypass && message is IPeerMessage or IRaftRequest
+            && !connections.HasBypass(remote.Path.Address))
+        {
+            openBypass(remote.Path.Address);
+        }
+
         var isEligible = message is IPeerMessage
             || (message is IRaftRequest && sender is ResponseRef)
             || connections.HasBypass(remote.Path.Address);
@@ -107,14 +113,23 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
 
     private IFastPathConnection? Connection()
     {
-        if (_connection is not { IsOpen: true })
+        var cached = _connection;
+
+        // With separate connections, one of Akka.Remote's serves only until the bypass is open.
+        if (cached is { IsOpen: true } && connections.OpenBypass is null)
+        {
+            return cached;
+        }
+
+        var current = connections.Find(remote.Path.Address);
+        if (!ReferenceEquals(current, cached))
         {
             // Drop the closed connection, which may still hold megabytes of unsent data.
-            _connection = connections.Find(remote.Path.Address);
+            _connection = current;
             _sender = null;
         }
 
-        return _connection;
+        return current;
     }
 
     private sealed record CachedSender(IActorRef Actor, IFastPathConnection Connection, byte[] Field);

@@ -12,10 +12,17 @@ internal sealed class FastPathConnections : IExtension
 {
     private readonly ConcurrentDictionary<Address, IFastPathConnection> _open = new();
     private readonly ConcurrentDictionary<Address, IFastPathConnection> _bypasses = new();
+    private readonly ConcurrentDictionary<Address, ResultBacklog> _backlogs = new();
     private readonly ConcurrentDictionary<string, bool> _groups = new(StringComparer.Ordinal);
 
     /// <summary>The number of groups that have used the fast path.</summary>
     public int GroupCount => _groups.Count;
+
+    /// <summary>
+    /// Starts to open a bypass to a remote actor system, unless that is under way. Null unless Raft uses separate connections
+    /// (<c>raft.remoting.separate-connections</c>).
+    /// </summary>
+    public Action<Address>? OpenBypass { get; set; }
 
     /// <summary>Returns an actor system's registry of fast-path connections.</summary>
     public static FastPathConnections Of(ActorSystem system) => system.WithExtension<FastPathConnections, Provider>();
@@ -32,7 +39,7 @@ internal sealed class FastPathConnections : IExtension
     /// <param name="system">The address of the remote actor system.</param>
     public IFastPathConnection? Find(Address system) => _bypasses.GetValueOrDefault(system) ?? _open.GetValueOrDefault(system);
 
-    /// <summary>Returns whether a connection that bypasses a quarantine is open to a remote actor system.</summary>
+    /// <summary>Returns whether a connection that bypasses Akka.Remote is open to a remote actor system.</summary>
     public bool HasBypass(Address system) => _bypasses.ContainsKey(system);
 
     /// <summary>Registers a bypass. It takes precedence over the connections that Akka.Remote opens, and loses at once.</summary>
@@ -46,6 +53,14 @@ internal sealed class FastPathConnections : IExtension
     /// <summary>Unregisters a closed connection, unless another connection to the same system has replaced it.</summary>
     public void Unregister(IFastPathConnection connection) =>
         _open.TryRemove(new KeyValuePair<Address, IFastPathConnection>(connection.System, connection));
+
+    /// <summary>Returns the results that Akka.Remote has yet to write to a remote actor system; null if it writes none.</summary>
+    public ResultBacklog? FindBacklog(Address system) => _backlogs.GetValueOrDefault(system);
+
+    /// <summary>Registers the backlog of the connection on which Akka.Remote writes, which may be a passive one.</summary>
+    public void RegisterBacklog(Address system, ResultBacklog backlog) => _backlogs[system] = backlog;
+
+    public void UnregisterBacklog(Address system, ResultBacklog backlog) => _backlogs.TryRemove(new(system, backlog));
 
     private sealed class Provider : ExtensionIdProvider<FastPathConnections>
     {
@@ -64,9 +79,6 @@ internal interface IFastPathConnection
 
     /// <summary>Whether the connection is currently used for sending.</summary>
     bool IsOpen { get; }
-
-    /// <summary>The results that Akka.Remote has yet to write to it; null if Akka.Remote does not use it.</summary>
-    ResultBacklog? Backlog => null;
 
     /// <summary>
     /// Copies a frame into the send queue. Returns false if the queue is full or the connection is closing.

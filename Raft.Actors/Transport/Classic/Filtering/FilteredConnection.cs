@@ -1,3 +1,4 @@
+using System.Text;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Raft.Actors.Transport.Classic.FastPath;
@@ -16,6 +17,9 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     private readonly InboundFilter _filter;
     private readonly CertificateIdentity? _peer;
     private readonly bool _isOutgoing;
+    private readonly ResultBacklog _backlog;
+    private volatile Address? _peerSystem;
+    private volatile bool _carriesMessages;
     private volatile bool _hasResponded;
     private volatile bool _isOpen;
     private volatile bool _isClosed;
@@ -27,9 +31,10 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
         _filter = filter;
         _connection = connection;
         _isOutgoing = isOutgoing;
-        Backlog = new ResultBacklog(filter.MaxFrame, ResultBudget.OfProcess);
+        _backlog = new ResultBacklog(filter.MaxFrame, ResultBudget.OfProcess);
         _peer = filter.GetPeerIdentity(connection);
         System = InboundFilter.ToActorSystemAddress(connection.RemoteAddress);
+        _peerSystem = isOutgoing ? System : null;
         _ = ReadHandlerSource.Task.ContinueWith(
             reader => connection.ReadHandlerSource.TrySetResult(new FilteredReader(this, reader.Result)),
             CancellationToken.None,
@@ -45,9 +50,6 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
 
     /// <inheritdoc />
     public bool IsOpen => _isOpen;
-
-    /// <inheritdoc />
-    public ResultBacklog Backlog { get; }
 
     // With Akka's own transport, every message passes through Akka.Remote's endpoints. An adapter must see every message too.
     private bool HasFastPath => _connection is SocketConnection && !_filter.HasAdapters;
@@ -76,10 +78,20 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
             _hasResponded = true;
         }
 
+        if (HasFastPath && !_carriesMessages && _peerSystem is { } peer && InboundFilter.ContainsMessage(payload.Span))
+        {
+            _carriesMessages = true;
+            _filter.FastPath.RegisterBacklog(peer, _backlog);
+            if (_isClosed)
+            {
+                Close();
+            }
+        }
+
         var isWritten = _connection.Write(payload);
         if (isWritten)
         {
-            Backlog.OnWritten(payload.Length);
+            _backlog.OnWritten(payload.Length);
         }
 
         return isWritten;
@@ -117,7 +129,12 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
     {
         _isClosed = true;
         _isOpen = false;
-        Backlog.Close();
+        _backlog.Close();
+        if (_peerSystem is { } peer)
+        {
+            _filter.FastPath.UnregisterBacklog(peer, _backlog);
+        }
+
         if (_isOutgoing)
         {
             _filter.FastPath.Unregister(this);
@@ -141,6 +158,13 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
             if (!connection._filter.Allows(ref payload, connection.RemoteAddress, connection._peer, out var parts))
             {
                 return;
+            }
+
+            // Only the handshake of an inbound connection has the address to which Akka.Remote may write on it.
+            if (connection._peerSystem is null && ControlFrameRules.ReadFrame(payload.Span) is { Host.IsEmpty: false } handshake)
+            {
+                var (system, host) = (Encoding.UTF8.GetString(handshake.System), Encoding.UTF8.GetString(handshake.Host));
+                connection._peerSystem = new Address(connection.System.Protocol, system, host, handshake.Port);
             }
 
             if (parts.Manifest.StartsWith("p."u8))

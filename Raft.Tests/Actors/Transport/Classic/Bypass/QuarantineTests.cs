@@ -48,6 +48,7 @@ public sealed class QuarantineTests : IAsyncLifetime, IDisposable
     [InlineData(SharedSystem, false)]
     [InlineData(SharedSystem, true)]
     [InlineData("raft.inbound-filter.enabled = off", false)]
+    [InlineData($"{SharedSystem}, raft.remoting.separate-connections = on", true)]
     public async Task Writes_resume_after_a_quarantine_and_terminated_actors_stay_silent(string settings, bool isSecure)
     {
         _isSecure = isSecure;

@@ -140,12 +140,12 @@ public sealed class FastPathTests : IAsyncLifetime
         Assert.All(Enumerable.Range(0, 70), _ => Assert.IsType<ReadResult>(Respond(new ReadResult(1, result))));
 
         var budget = new ResultBudget(result.Length);
-        var stalled = new FullConnection(AddressOf(there)) { Backlog = new ResultBacklog(ownBytes: 0, budget) };
-        FastPathConnections.Of(here).Register(stalled);
+        var stalled = new ResultBacklog(ownBytes: 0, budget);
+        FastPathConnections.Of(here).RegisterBacklog(AddressOf(there), stalled);
         Assert.IsType<Applied>(Respond(new Applied(1, 1, result)));
         Assert.IsType<ResultNotRetained>(Respond(new Applied(2, 1, result)));
         Assert.IsType<Overloaded>(Respond(new ReadResult(2, result)));
-        stalled.Backlog.Close();
+        stalled.Close();
         Assert.True(budget.TryReserve(result.Length));
 
         object Respond(IRaftReply response)
@@ -161,8 +161,7 @@ public sealed class FastPathTests : IAsyncLifetime
         var (here, there) = (Start(""), Start(""));
         var client = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "client"));
         await OpenAsync(here, client, ActorRefs.Nobody);
-        var stalled = new FullConnection(AddressOf(there)) { Backlog = new ResultBacklog(ownBytes: 0, new ResultBudget(0)) };
-        FastPathConnections.Of(here).Register(stalled);
+        FastPathConnections.Of(here).RegisterBacklog(AddressOf(there), new ResultBacklog(ownBytes: 0, new ResultBudget(0)));
 
         BoundedRemoteRef.Wrap(client, new Read(1), here).Tell(new ReadResult(1, new byte[5000]), ActorRefs.NoSender);
 
@@ -315,8 +314,6 @@ public sealed class FastPathTests : IAsyncLifetime
 
     private sealed class FullConnection(Address system) : IFastPathConnection
     {
-        public ResultBacklog? Backlog { get; init; }
-
         public int SendAttempts { get; private set; }
 
         public Address System => system;
