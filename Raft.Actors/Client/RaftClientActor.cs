@@ -28,7 +28,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private readonly KnownServers _servers;
     private readonly CallSchedule _calls = new();
     private readonly SortedSet<ClientCall> _queued = new(ArrivalOrder);
-    private readonly long _frameBytes = FrameSizeCheck.GetMaxFrameSize(Context.System);
+    private readonly long _frameBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead;
     private readonly long _firstReadId;
     private (string Address, IActorRef Server)? _lastRemote;
     private long _lastNumber;

@@ -206,7 +206,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 Sender.Tell(new Unavailable(isolation), Self);
                 break;
             case ReadChanges { From: not 0 } read when _changes is not null && !_isShutDown:
-                _changes.Forward(_observers.State.LeaderId.IsNone ? new ReadWithoutLeader(read) : read);
+                var watcher = _environment.Remoting.WrapSender(Sender, read);
+                _changes.Tell(_observers.State.LeaderId.IsNone ? new ReadWithoutLeader(read) : read, watcher);
                 break;
             case ReadChanges when _changes is null && !_isShutDown:
                 Sender.Tell(new InvalidRequest("this server's state machine does not publish changes (ChangeFeed)"), Self);

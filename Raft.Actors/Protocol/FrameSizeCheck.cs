@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Actors.Common;
 using Raft.Settings;
 
 namespace Raft.Actors.Protocol;
@@ -17,11 +18,7 @@ internal static class FrameSizeCheck
     /// <summary>Returns the maximum frame size of an actor system in bytes; unlimited if remoting is disabled.</summary>
     public static long GetMaxFrameSize(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
         ? long.MaxValue
-        : GetMaxFrameSize(system.Settings.Config);
-
-    /// <summary>Returns the maximum frame size of the enabled transports in bytes; unlimited if there is none.</summary>
-    public static long GetMaxFrameSize(Config systemConfig) => systemConfig.GetStringList("akka.remote.enabled-transports", [])
-        .Max(transport => systemConfig.GetByteSize($"{transport}.maximum-frame-size", null)) ?? long.MaxValue;
+        : FrameSize.Of(system.Settings.Config);
 
     /// <summary>Checks a node's size limits against the frame size of each enabled transport.</summary>
     /// <param name="systemConfig">The actor system's configuration, including the <c>akka</c> section.</param>

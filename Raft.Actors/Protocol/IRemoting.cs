@@ -21,7 +21,8 @@ internal interface IRemoting
     ICanTell Select(string path);
 
     /// <summary>
-    /// Returns the reference through which to respond to a message. It bounds the results that wait for a slow client.
+    /// Returns the reference through which to respond to a message. It bounds the results that wait for a slow client,
+    /// and replaces a response that exceeds the client's frame size.
     /// </summary>
     IActorRef WrapSender(IActorRef sender, object message);
 

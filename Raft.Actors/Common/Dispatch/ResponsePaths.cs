@@ -1,3 +1,5 @@
+using System.Buffers.Text;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 
 namespace Raft.Actors.Common.Dispatch;
@@ -12,15 +14,30 @@ internal static class ResponsePaths
     /// <summary>The length of the unique part of a name, which precedes the client's name.</summary>
     public const int IdLength = 16;
 
+    private static readonly ConditionalWeakTable<IActorRefProvider, string> FrameSizes = [];
+
     private static long _lastId = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long)));
 
-    /// <summary>Returns a new path <c>/temp/{id}{suffix}</c>.</summary>
+    /// <summary>Returns a new path <c>/temp/{id}{suffix};{frame size}</c>.</summary>
+    /// <remarks>
+    /// Akka.Remote does not tell a server how large a frame its client accepts, and a larger one would break the connection.
+    /// The path reaches whichever server responds, so it carries that size.
+    /// </remarks>
     /// <param name="provider">The actor system's provider. Without remoting, as in the simulation, the id is Akka's.</param>
     /// <param name="suffix">Empty, or <c>~{client}</c> to name the client for the leader's admission control.</param>
     public static ActorPath Create(IActorRefProvider provider, string suffix) => provider.TempContainer.Path
         / (provider.DefaultAddress.HasGlobalScope
-            ? $"{Interlocked.Increment(ref _lastId):x16}{suffix}"
+            ? $"{Interlocked.Increment(ref _lastId):x16}{suffix};{FrameSizeOf(provider)}"
             : provider.TempPath().Name + suffix);
+
+    /// <summary>Returns the frame size in a UTF-8 path from <see cref="Create"/>; unlimited for any other path.</summary>
+    public static long FindFrameSize(ReadOnlySpan<byte> path)
+    {
+        var name = path.LastIndexOf((byte)'/') + 1;
+        var size = path.LastIndexOf((byte)';') + 1;
+        var hasSize = path[..name].EndsWith("/temp/"u8) && size > name + IdLength;
+        return hasSize && Utf8Parser.TryParse(path[size..], out long bytes, out _) && bytes > 0 ? bytes : long.MaxValue;
+    }
 
     /// <summary>
     /// Returns the offset of the id in a UTF-8 path <c>…/temp/{id}~{client}</c>, or -1 for a path of any other form.
@@ -70,4 +87,7 @@ internal static class ResponsePaths
             provider.UnregisterTempActor(path);
         }
     }
+
+    private static string FrameSizeOf(IActorRefProvider provider) =>
+        FrameSizes.GetValue(provider, static one => $"{FrameSize.Of(one.Settings.Config)}");
 }

@@ -72,7 +72,7 @@ internal sealed class PayloadCodec
         ResolveTypes(config.GetStringList("raft.types", [])),
         formats: [.. config.GetStringList("raft.object-formats", []).Select(FormatOf)])
     {
-        MaxFramePayload = FrameSizeCheck.GetMaxFrameSize(config) - FrameSizeCheck.Overhead,
+        MaxFramePayload = Common.FrameSize.Of(config) - FrameSizeCheck.Overhead,
     };
 
     /// <summary>Returns the capabilities of a process that uses this codec and the given library version.</summary>

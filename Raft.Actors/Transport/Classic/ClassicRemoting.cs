@@ -28,7 +28,12 @@ internal sealed class ClassicRemoting(ExtendedActorSystem system) : IRemoting, I
     public ICanTell Select(string path) => FastPathActorRef.Select(system, path);
 
     /// <inheritdoc />
-    public IActorRef WrapSender(IActorRef sender, object message) => BoundedRemoteRef.Wrap(sender, message, system);
+    public IActorRef WrapSender(IActorRef sender, object message)
+    {
+        var bounded = BoundedRemoteRef.Wrap(sender, message, system);
+        var isRemoteRequest = sender is RemoteActorRef or FastPathActorRef && message is IRaftRequest or ForwardedRequest;
+        return isRemoteRequest ? SmallFrameRef.Wrap(bounded, system) : bounded;
+    }
 
     /// <inheritdoc />
     public void Watch(IActorRef watcher, string? address, bool onlyResets = false)

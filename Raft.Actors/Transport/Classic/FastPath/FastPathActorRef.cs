@@ -28,6 +28,8 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     /// <inheritdoc />
     public override bool IsLocal => false;
 
+    public PayloadCodec Codec => codec;
+
     public bool IsConnected => Connection() is not null;
 
     /// <summary>Wraps a reference of Akka.Remote, and returns any other unchanged.</summary>

@@ -33,6 +33,7 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
+        message = SmallFrameRef.Fit(message, ResponsePaths.FindFrameSize(path), client.Codec);
         var length = 0;
         if (message is IRaftReply
             && client.TrySend(EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, path), message, sender, out length))
