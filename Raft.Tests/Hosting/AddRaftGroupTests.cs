@@ -96,8 +96,8 @@ public sealed class AddRaftGroupTests
             system.EventStream.Publish(new Akka.Event.Warning("remoting", GetType(), $"cannot reach {peer}"));
         }
 
-        Assert.EndsWith("n2", await log.NextAsync(), StringComparison.Ordinal);
-        Assert.EndsWith("n3", await log.NextAsync(), StringComparison.Ordinal);
+        Assert.EndsWith("n2 (actor system logging)", await log.NextAsync(), StringComparison.Ordinal);
+        Assert.EndsWith("n3 (actor system logging)", await log.NextAsync(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -20,15 +20,17 @@ internal sealed class MalformedMessageLog(ActorSystem? system)
     /// <summary>Logs a malformed message, subject to the rate limit, and returns the placeholder.</summary>
     /// <param name="manifest">The manifest that the message claims.</param>
     /// <param name="reason">The deserialization error.</param>
-    public MalformedMessage Report(string manifest, string reason)
+    /// <param name="sender">The sender's UTF-8 path; empty if it is unknown, because Akka.Remote tells no serializer.</param>
+    public MalformedMessage Report(string manifest, string reason, ReadOnlySpan<byte> sender)
     {
         // A sender can invent any number of unknown manifests, so they all share one rate limit key.
         var kind = MessageTable.ByManifest.ContainsKey(manifest) ? manifest : string.Empty;
         if (system is not null && _limit.ShouldLog(kind, LogRateLimiter.SystemTime, out var suppressed))
         {
+            var from = sender.IsEmpty ? "an unknown sender" : LogText.Sanitize(System.Text.Encoding.UTF8.GetString(sender));
             Akka.Event.Logging.GetLogger(system, typeof(MalformedMessage)).Warning(
-                "dropped a malformed message '{Manifest}': {Reason}{Suppressed}",
-                LogText.Sanitize(manifest), LogText.Sanitize(reason), LogRateLimiter.FormatSuppressed(suppressed));
+                "dropped a malformed message '{Manifest}' from {Sender}: {Reason}{Suppressed}",
+                LogText.Sanitize(manifest), from, LogText.Sanitize(reason), LogRateLimiter.FormatSuppressed(suppressed));
         }
 
         return Instance;

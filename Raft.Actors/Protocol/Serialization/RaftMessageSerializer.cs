@@ -61,7 +61,7 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     public override object FromBinary(byte[] bytes, string manifest) => FromBinary(bytes.AsMemory(), manifest);
 
     /// <inheritdoc cref="FromBinary(byte[], string)" />
-    public object FromBinary(ReadOnlyMemory<byte> bytes, string manifest)
+    public object FromBinary(ReadOnlyMemory<byte> bytes, string manifest, ReadOnlySpan<byte> sender = default)
     {
         try
         {
@@ -70,7 +70,7 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
         catch (Exception exception) when (
             exception is MalformedMessageException or PayloadException && MessageTable.IsWireManifest(manifest.AsSpan()))
         {
-            return _malformed.Report(manifest, exception.Message);
+            return _malformed.Report(manifest, exception.Message, sender);
         }
     }
 

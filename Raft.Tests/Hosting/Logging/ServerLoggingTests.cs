@@ -67,7 +67,7 @@ public sealed class ServerLoggingTests : IDisposable
 
         protected override void Log(object message)
         {
-            if (message is LogEvent { Message: Awaited })
+            if (message is LogEvent { Message: $"{Awaited} (actor system waiting)" })
             {
                 Seen.TrySetResult();
             }

@@ -67,13 +67,14 @@ internal sealed class ApplicationLog : Setup
             Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
             Receive<LogEvent>(received =>
             {
-                if (absences.Demote(received) is not { } logged)
+                if (absences.Demote(received) is not { } kept || !warnings.ShouldLog(kept, out _))
                 {
                     return;
                 }
 
                 // The application may never start, for example because it waits for a group without a leader.
-                if (warnings.ShouldLog(logged, out _) && !log.TryPublish(logged) && logged.LogLevel() >= LogLevel.WarningLevel)
+                var logged = WarningOrigin.AddTo(kept, Context.System.Name);
+                if (!log.TryPublish(logged) && logged.LogLevel() >= LogLevel.WarningLevel)
                 {
                     Context.System.Settings.StdoutLogger.Tell(logged);
                 }

@@ -20,7 +20,8 @@ internal sealed class RateLimitingLogger : ReceiveActor, IRequiresMessageQueue<I
         {
             if (absences.Demote(received) is { } log && warnings.ShouldLog(log, out var suppressed))
             {
-                StructuredLog.Write(loggers, RemoteWarnings.Shorten(log, suppressed), LogEvents.IdOf(log));
+                var shortened = RemoteWarnings.Shorten(log, suppressed);
+                StructuredLog.Write(loggers, WarningOrigin.AddTo(shortened, Context.System.Name), LogEvents.IdOf(log));
             }
         });
     }

@@ -57,7 +57,7 @@ internal sealed class FastPathReader
 
         // The message and its log entries reference the frame's buffer from now on; nothing is copied.
         var message = _serializer!.FromBinary(
-            frame.Slice(offset, parts.Message.Length), MessageTable.DecodeManifest(parts.Manifest));
+            frame.Slice(offset, parts.Message.Length), MessageTable.DecodeManifest(parts.Manifest), parts.Sender);
 
         // A response address whose request has ended resolves to Nobody, which drops the message.
         var recipient = responseId >= 0
