@@ -7,6 +7,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.Peers;
+using Raft.Settings;
 
 namespace Raft;
 
@@ -99,6 +100,12 @@ public sealed partial class RaftClient
     {
         SystemDefaults.AddTo(system);
         var group = settings.Validate().Group;
+        var extended = (ExtendedActorSystem)system;
+        if (!settings.Contacts.IsDefaultOrEmpty && !settings.Contacts.Any(contact => AddressScheme.IsUsable(extended, contact)))
+        {
+            AddressScheme.Require(extended, settings.Contacts[0], nameof(settings.Contacts));
+        }
+
         var props = RaftClientActor.Props(
             settings,
             address => ResolveServer(system, address, group),

@@ -74,6 +74,11 @@ public sealed class RaftExtension : IExtension
             Snapshots = settings.Snapshots with { Plugin = SelectSnapshotPlugin(settings) },
             InitialConfiguration = WithBoundPort(settings),
         };
+        foreach (var peer in settings.InitialConfiguration.Servers.Where(server => server.Id != settings.ServerId))
+        {
+            AddressScheme.Require(_system, peer.Address, "raft.servers");
+        }
+
         RaftStorage.RequireKind(_system.Settings.Config, settings);
         Type? stateMachineType = null;
         var directory = RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group);

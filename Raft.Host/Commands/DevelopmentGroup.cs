@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Configuration;
 using Raft.Commands.Settings;
 using Raft.Host.Settings;
+using Raft.Settings;
 
 namespace Raft.Host.Commands;
 
@@ -35,7 +36,7 @@ internal static class DevelopmentGroup
 
         var system = ServerConfiguration.SystemName;
         var host = config.GetString("akka.remote.dot-netty.tcp.hostname");
-        var scheme = config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var scheme = AddressScheme.Of(config);
         var http = HostSettings.Create(config).Http;
         var servers = new StringBuilder("raft.servers = [");
         var addresses = new StringBuilder("host.http-addresses {");

@@ -20,7 +20,7 @@ internal static class HostConfiguration
     public static Config Apply(Config hocon, IConfiguration configuration)
     {
         var config = ServerConfiguration.WithRaftSection(hocon, configuration);
-        var scheme = config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var scheme = AddressScheme.Of(config);
         var lines = Lines(configuration.GetSection("Host"), "host", NodeConfiguration.Defaults().GetValue("host"), scheme)
             .Concat(configuration[LevelKey] is { } level ? [$"akka.loglevel = {AkkaLevelOf(level)}"] : []);
         return lines.Aggregate(config, static (fallback, line) => ConfigurationFactory.ParseString(line).WithFallback(fallback));

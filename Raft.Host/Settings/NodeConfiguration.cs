@@ -175,7 +175,7 @@ internal sealed record NodeConfiguration(
 
         port = Port(config, $"{Tcp}.port", ownAddress?.Port ?? DefaultRemotePort);
         var publicPort = Port(config, $"{Tcp}.public-port", 0);
-        var scheme = config.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var scheme = AddressScheme.Of(config);
         var advertised = new Address(scheme, ServerConfiguration.SystemName, publicHost, publicPort == 0 ? port : publicPort);
         if (groups.FirstOrDefault(group => OwnAddress(group) is { } other && other != advertised) is { } mismatched)
         {

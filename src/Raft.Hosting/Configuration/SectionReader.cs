@@ -188,7 +188,7 @@ internal sealed partial class SectionReader(
 
     private Address AddressOf(IConfigurationSection section, string? text)
     {
-        var scheme = _fallback.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var scheme = AddressScheme.Of(_fallback);
         var whole = text?.Contains("://", StringComparison.Ordinal) == true ? text : $"{scheme}://{systemName}@{text}";
         return Address.TryParse(whole, out var address) && address is { Host.Length: > 0, Port: >= 0 and <= ushort.MaxValue }
             && address.Protocol.StartsWith("akka.", StringComparison.Ordinal)

@@ -1,0 +1,29 @@
+using Akka.Configuration;
+
+namespace Raft.Settings;
+
+/// <summary>The scheme of an actor system's address, such as <c>akka.tcp</c>. TLS and each transport adapter extend it.</summary>
+internal static class AddressScheme
+{
+    private const string Tcp = "akka.remote.dot-netty.tcp";
+
+    /// <summary>Returns the scheme that an actor system will have with a configuration.</summary>
+    public static string Of(Config config)
+    {
+        var adapters = config.GetStringList($"{Tcp}.applied-adapters", []);
+        return string.Join('.', ["akka", .. adapters, config.GetBoolean($"{Tcp}.enable-ssl", false) ? "ssl.tcp" : "tcp"]);
+    }
+
+    /// <summary>Returns whether an actor system has a transport for an address, or has no remoting to check it against.</summary>
+    public static bool IsUsable(ExtendedActorSystem system, string address) =>
+        system.Provider.DefaultAddress.HasLocalScope
+        || Address.Parse(address) is { HasLocalScope: true }
+        || system.Provider.GetExternalAddressFor(Address.Parse(address)) is not null;
+
+    /// <summary>Refuses an address to which Akka.Remote would silently drop all messages.</summary>
+    /// <exception cref="RaftConfigurationException">The actor system has no transport for the address.</exception>
+    public static void Require(ExtendedActorSystem system, string address, string setting) => RaftSettings.Check(
+        IsUsable(system, address), setting, address,
+        $"actor system {system.Name} reaches only addresses that begin with {system.Provider.DefaultAddress.Protocol}://; use "
+            + $"that scheme, or give all processes the same {Tcp}.applied-adapters and TLS settings");
+}
