@@ -24,4 +24,7 @@ internal sealed record StateReport(long LastApplied, long StoppedAt)
 
     /// <summary>How long the follower needs for its work.</summary>
     public Pace Pace { get; init; }
+
+    /// <summary>The follower's <c>raft.metadata</c>.</summary>
+    public ServerMetadata Metadata { get; init; } = ServerMetadata.Empty;
 }

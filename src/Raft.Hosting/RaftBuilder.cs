@@ -11,6 +11,7 @@ using Raft.Collections.Client;
 using Raft.Collections.Hosting;
 using Raft.Locks;
 using Raft.Partitions;
+using Raft.Settings;
 
 namespace Raft.Hosting;
 
@@ -304,6 +305,21 @@ public sealed class RaftBuilder
         ArgumentNullException.ThrowIfNull(hocon);
         Hocon = hocon.WithSafeFallback(Hocon);
         return this;
+    }
+
+    /// <summary>
+    /// Publishes a string about this server to all of its groups (<c>raft.metadata</c>), where it appears in
+    /// <see cref="Server.Metadata"/>. The section <c>Raft:Metadata</c> of the host's configuration takes precedence.
+    /// </summary>
+    /// <param name="key">1 to 64 characters from <c>A-Z a-z 0-9 _ -</c>, such as <c>http</c>. Case is ignored.</param>
+    /// <param name="value">The value. All keys and values together may have 512 bytes, or the startup fails.</param>
+    /// <exception cref="RaftConfigurationException">The key is invalid.</exception>
+    public RaftBuilder AddMetadata(string key, string value)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentNullException.ThrowIfNull(value);
+        RaftSettings.Check(ServerMetadata.IsKey(key), nameof(AddMetadata), key, "use 1 to 64 characters from A-Z a-z 0-9 _ -");
+        return AddHocon($"raft.metadata.{key.ToLowerInvariant()} = {HoconText.Quote(value)}");
     }
 
     /// <summary>

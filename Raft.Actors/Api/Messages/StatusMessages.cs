@@ -65,6 +65,9 @@ public sealed record RaftStatus(
     TimeSpan? LastLeaderContact,
     ImmutableArray<FollowerStatus> Followers) : IRaftReply
 {
+    /// <summary>The leader's entry in the configuration, with its metadata; null if no leader is known.</summary>
+    [IgnoreMember] public Server? Leader => Configuration.Find(LeaderId);
+
     /// <summary>The latest complete snapshot.</summary>
     [Key(17)] public SnapshotStatus Snapshot { get; init; } = SnapshotStatus.None;
 

@@ -34,6 +34,12 @@ public sealed record Server(ServerId Id, string Address, Suffrage Suffrage = Suf
     /// </summary>
     public bool AwaitsPromotion { get; init; }
 
+    /// <summary>
+    /// The server's <c>raft.metadata</c>, such as its HTTP address. A leader copies it into the configuration as soon as the
+    /// server responds, so it is briefly empty after a bootstrap or a join, and stays while the server is down.
+    /// </summary>
+    public ServerMetadata Metadata { get; init; } = ServerMetadata.Empty;
+
     /// <inheritdoc />
     public override string ToString() =>
         Suffrage == Suffrage.Voter ? $"{Id}@{Address}" : $"{Id}@{Address} (nonvoter)";

@@ -27,12 +27,12 @@ internal static class ConfigurationKeys
 {
     /// <summary>
     /// Sections of <c>raft</c> that may contain keys beyond those in reference.conf: Akka dispatchers and mailboxes, server
-    /// certificates, roles, and groups (which are checked separately).
+    /// certificates, roles, metadata, and groups (which are checked separately).
     /// </summary>
     private static readonly ImmutableArray<string> UncheckedSections =
     [
         "raft.node-dispatcher", "raft.state-machine-dispatcher", "raft.node-mailbox", "raft.tls.servers", "raft.tls.roles",
-        GroupSections.Path,
+        "raft.metadata", GroupSections.Path,
     ];
 
     /// <summary>The keys that all groups of an actor system share. A group's section cannot override them.</summary>
@@ -73,7 +73,7 @@ internal static class ConfigurationKeys
         var configured = section.GetObject();
         var path = $"{GroupSections.Path}.{GroupSections.Quoted(group)}";
         var unknown = new List<string>();
-        Collect(configured, groupKeys, path, [], unknown);
+        Collect(configured, groupKeys, path, [$"{path}.metadata"], unknown);
         var candidates = Paths(groupKeys, path, []).ToArray();
         return unknown
             .Select(key => new UnknownKey(key, IsShared(key[(path.Length + 1)..])

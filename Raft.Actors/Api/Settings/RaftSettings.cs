@@ -64,6 +64,11 @@ public sealed record RaftSettings
     public Configuration InitialConfiguration { get; init; } = Configuration.Empty;
 
     /// <summary>
+    /// What this server publishes to its group (<c>raft.metadata</c>); see <see cref="Server.Metadata"/>. The default is empty.
+    /// </summary>
+    public ServerMetadata Metadata { get; init; } = ServerMetadata.Empty;
+
+    /// <summary>
     /// How long a follower waits without contact from a leader before it starts an election (<c>raft.heartbeat-timeout</c>;
     /// dissertation 3.4). The actual wait is randomized between one and two times this value. Must be at least 10 ms. The
     /// default is 1 second.

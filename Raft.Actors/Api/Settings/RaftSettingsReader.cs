@@ -23,6 +23,7 @@ internal static class RaftSettingsReader
         var settings = new RaftSettings
         {
             InitialConfiguration = Servers(raft),
+            Metadata = ReadMetadata(raft.GetValue("metadata")),
             Group = raft.GetString("group") ?? string.Empty,
             ServerId = serverId.Length == 0
                 ? throw new RaftConfigurationException("raft.server-id = '': give each server of the group a unique id")
@@ -70,6 +71,26 @@ internal static class RaftSettingsReader
         {
             throw new RaftConfigurationException($"raft.servers: {exception.Message}", exception);
         }
+    }
+
+    private static ServerMetadata ReadMetadata(Hocon.HoconValue section)
+    {
+        var items = section.GetObject()?.Items
+            ?? throw RaftSettings.Invalid("raft.metadata", section.GetString(), "must be a section such as { http = \"…\" }");
+        var values = items.Select(static item => KeyValuePair.Create(item.Key, ReadString(item.Key, item.Value)));
+        try
+        {
+            // The keys of a fallback come last, and may be written in another case.
+            return new ServerMetadata(values.DistinctBy(static item => item.Key, StringComparer.OrdinalIgnoreCase));
+        }
+        catch (ArgumentException exception)
+        {
+            throw new RaftConfigurationException($"raft.metadata: {exception.Message}", exception);
+        }
+
+        static string ReadString(string key, Hocon.HoconValue value) => value.IsString()
+            ? value.GetString() ?? string.Empty
+            : throw new RaftConfigurationException($"raft.metadata: the value of '{key}' must be a string");
     }
 
     // HoconValue.IsArray() is false for an empty list, so inspect the parts. The parser keeps the space in "[…] }" as a part

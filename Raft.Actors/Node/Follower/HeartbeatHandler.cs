@@ -69,6 +69,7 @@ internal sealed class HeartbeatHandler(
                 UnreachablePeers = countUnreachablePeers(),
                 WallClock = state.WallClock().ToUnixTimeMilliseconds(),
                 Pace = health.StateMachine.Pace,
+                Metadata = state.Settings.Metadata,
             },
             CanQuiesce = quiescence.CanQuiesce,
             ReportRevision = report?.Revision,

@@ -96,6 +96,25 @@ internal sealed class ConfigurationChanges(
         followers.OnConfigurationChanged();
     }
 
+    /// <summary>Appends a configuration with the metadata that the members report, if it differs for any of them.</summary>
+    public void UpdateMetadata()
+    {
+        var next = state.Configuration;
+        foreach (var server in state.Configuration.Servers)
+        {
+            var reported = server.Id == state.Self ? state.Settings.Metadata : followers.Find(server.Id)?.State?.Metadata;
+            if (reported is not null && !reported.Equals(server.Metadata))
+            {
+                next = next.With(server with { Metadata = reported });
+            }
+        }
+
+        if (!ReferenceEquals(next, state.Configuration))
+        {
+            Append(next);
+        }
+    }
+
     /// <summary>
     /// Completes the pending change when its configuration is committed, unless its server still has to catch up.
     /// </summary>

@@ -252,6 +252,11 @@ internal sealed partial class LeaderRole
             Changes.Append(next);
         }
 
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null)
+        {
+            Changes.UpdateMetadata();
+        }
+
         Followers.ReleaseExpiredRemovals();
     }
 }

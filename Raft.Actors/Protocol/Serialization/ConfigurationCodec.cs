@@ -10,10 +10,12 @@ internal static class ConfigurationCodec
 {
     private const byte Version = 5;
     private const byte AwaitsPromotion = 0x80;
+    private const byte HasMetadata = 0x40;
 
     // The smallest encoded server, in bytes: a one-character ID, an empty address, the suffrage and the journal.
     private const int MinimumServerSize = 12;
     private const int MinimumRecoverySize = 3;
+    private const int MinimumMetadataItemSize = 3;
 
     /// <summary>Writes a configuration as the data of a log entry.</summary>
     public static EncodedPayload Encode(Configuration configuration)
@@ -51,8 +53,13 @@ internal static class ConfigurationCodec
         {
             writer.Server(server.Id);
             writer.Text(server.Address);
-            writer.Byte((byte)((byte)server.Suffrage | (server.AwaitsPromotion ? AwaitsPromotion : 0)));
+            var flags = (server.AwaitsPromotion ? AwaitsPromotion : 0) | (server.Metadata.Count > 0 ? HasMetadata : 0);
+            writer.Byte((byte)((byte)server.Suffrage | flags));
             writer.Journal(server.Journal);
+            if (server.Metadata.Count > 0)
+            {
+                WriteMetadata(ref writer, server.Metadata);
+            }
         }
     }
 
@@ -114,13 +121,53 @@ internal static class ConfigurationCodec
         return new RecoveryHistory(ImmutableCollectionsMarshal.AsImmutableArray(recoveries));
     }
 
+    public static void WriteMetadata(ref WireWriter writer, ServerMetadata metadata)
+    {
+        writer.Index(metadata.Count);
+        foreach (var (key, value) in metadata)
+        {
+            writer.Text(key);
+            writer.Text(value);
+        }
+    }
+
+    public static ServerMetadata ReadMetadata(ref WireReader reader)
+    {
+        var count = reader.Count(MinimumMetadataItemSize);
+        if (count == 0)
+        {
+            return ServerMetadata.Empty;
+        }
+
+        if (count > ServerMetadata.MaxBytes)
+        {
+            throw new MalformedMessageException($"{count} keys exceed the limit of a server's metadata");
+        }
+
+        var items = new KeyValuePair<string, string>[count];
+        for (var i = 0; i < count; i++)
+        {
+            items[i] = new(reader.Text(), reader.Text());
+        }
+
+        try
+        {
+            return new ServerMetadata(items);
+        }
+        catch (ArgumentException cause)
+        {
+            throw new MalformedMessageException("a server's metadata has an invalid key, or is too large", cause);
+        }
+    }
+
     private static Server ReadServer(ref WireReader reader) =>
         new(
             reader.Server(),
             reader.Text(),
-            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, AwaitsPromotion, "suffrage", out var awaitsPromotion))
+            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, AwaitsPromotion | HasMetadata, "suffrage", out var flags))
         {
-            AwaitsPromotion = awaitsPromotion != 0,
+            AwaitsPromotion = (flags & AwaitsPromotion) != 0,
             Journal = reader.Journal(),
+            Metadata = (flags & HasMetadata) != 0 ? ReadMetadata(ref reader) : ServerMetadata.Empty,
         };
 }

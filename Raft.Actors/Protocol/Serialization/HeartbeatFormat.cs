@@ -3,6 +3,10 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <summary>Serializes heartbeats and their responses.</summary>
 internal static class HeartbeatFormat
 {
+    // The flags before a response's state report.
+    private const byte HasState = 1;
+    private const byte HasMetadata = 2;
+
     public static void Write(ref WireWriter writer, Heartbeat message)
     {
         writer.Index(message.Sequence);
@@ -38,7 +42,8 @@ internal static class HeartbeatFormat
         }
 
         writer.OptionalText(message.NotServing);
-        writer.Bool(message.State is not null);
+        var hasMetadata = message.State?.Metadata.Count > 0;
+        writer.Byte((byte)((message.State is null ? 0 : HasState) | (hasMetadata ? HasMetadata : 0)));
         if (message.State is { } state)
         {
             writer.Index(state.LastApplied);
@@ -49,6 +54,10 @@ internal static class HeartbeatFormat
             writer.Index(state.UnreachablePeers);
             writer.Signed(state.WallClock);
             WritePace(ref writer, state.Pace);
+            if (hasMetadata)
+            {
+                ConfigurationCodec.WriteMetadata(ref writer, state.Metadata);
+            }
         }
 
         writer.Bool(message.CanQuiesce);
@@ -72,7 +81,9 @@ internal static class HeartbeatFormat
         CapabilitiesDigest = reader.Hash(),
         Capabilities = reader.Bool() ? ReadCapabilities(ref reader) : null,
         NotServing = reader.OptionalText(),
-        State = reader.Bool() ? ReadState(ref reader) : null,
+        State = reader.Choice(HasState, HasMetadata, "state flag", out var flags) == HasState
+            ? ReadState(ref reader, hasMetadata: flags != 0)
+            : null,
         CanQuiesce = reader.Bool(),
         ReportRevision = ReadRevision(ref reader),
         Report = reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
@@ -111,7 +122,7 @@ internal static class HeartbeatFormat
     private static Capabilities ReadCapabilities(ref WireReader reader) =>
         new(reader.Text(), reader.Byte(), reader.Hashes(Capabilities.MaxTypes, "types"), reader.Int());
 
-    private static StateReport ReadState(ref WireReader reader) => new(reader.Index(), reader.Index())
+    private static StateReport ReadState(ref WireReader reader, bool hasMetadata) => new(reader.Index(), reader.Index())
     {
         Lagging = reader.OptionalText(),
         Release = reader.Bool() ? new ReleaseFitness(reader.Index(), reader.Index()) : null,
@@ -119,5 +130,6 @@ internal static class HeartbeatFormat
         UnreachablePeers = reader.Int(),
         WallClock = reader.Signed(),
         Pace = ReadPace(ref reader),
+        Metadata = hasMetadata ? ConfigurationCodec.ReadMetadata(ref reader) : ServerMetadata.Empty,
     };
 }

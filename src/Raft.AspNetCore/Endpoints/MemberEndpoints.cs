@@ -91,6 +91,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
                 Id = server.Id.Value,
                 server.Address,
                 Suffrage = server.Suffrage == Suffrage.Voter ? "voter" : "nonvoter",
+                Metadata = server.Metadata.Count == 0 ? null : server.Metadata,
                 Announced = members.FirstOrDefault(member => member.ServerId == server.Id) is { } member ? View(member) : null,
             }),
         };

@@ -131,6 +131,7 @@ internal sealed class StatusEndpoints(
             VotedFor = Id(status.VotedFor),
             Leader = Id(status.LeaderId),
             status.LeaderAddress,
+            LeaderMetadata = status.Leader?.Metadata is { Count: > 0 } metadata ? metadata : null,
             LastLeaderContactMs = Milliseconds(status.LastLeaderContact),
             status.IsQuiescent,
             status.IsDiskFull,
@@ -164,6 +165,7 @@ internal sealed class StatusEndpoints(
                 server.Address,
                 Suffrage = Name(server.Suffrage),
                 Journal = server.Journal.IsNone ? null : server.Journal.ToString(),
+                Metadata = server.Metadata.Count == 0 ? null : server.Metadata,
             }),
             Followers = status.Followers.IsDefaultOrEmpty ? null : status.Followers.Select(static follower => new
             {

@@ -148,6 +148,8 @@ internal sealed partial class SectionReader(
             $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isGroupSection: true)}")),
         "tls.roles" => Block(
             Children(section).Select(static client => $"{Quote(client.Key)} = {Quote(client.Value?.ToLowerInvariant() ?? "")}")),
+        "metadata" => Block(
+            Children(section).Select(static item => $"{Quote(item.Key.ToLowerInvariant())} = {Quote(Text(item))}")),
         "tls.servers" => Block(
             Children(section).Select(static server => $"{Quote(server.Key)} = {ToHocon(server, SettingType.List)}")),
         "tls.authority" when section.GetChildren().Any() => ToHocon(section, SettingType.List),

@@ -50,6 +50,9 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
 
             // The planner balances the partitions' leaders, and a priority would undo each of its transfers.
             LeaderPriority = 1,
+
+            // The group of the partition map has the metadata, and each partition would only repeat it.
+            Metadata = ServerMetadata.Empty,
             AcceptRemoteShutdown = false,
             Membership = settings.Membership with { CatchUpBytesPerSecond = partitions.MaxBytesPerSecond },
             Discovery = new DiscoverySettings(),

@@ -84,8 +84,9 @@ internal sealed class CheckedGroup
 
     /// <summary>Whether every member has applied all committed entries and has no commands in flight.</summary>
     public bool IsConverged => Servers.TrueForAll(server =>
-        !Rules.Configuration.Contains(server.Id)
-            || Observe(server) is { InFlight: 0 } state && state.LastApplied == Rules.Committed);
+        Rules.Configuration.Find(server.Id) is not { } member
+            || (Observe(server) is { InFlight: 0 } state && state.LastApplied == Rules.Committed
+                && member.Metadata.Equals(MetadataOf(server))));
 
     /// <summary>The lowest applied index among the members.</summary>
     public long MinAppliedIndex => Servers.Where(server => Rules.Configuration.Contains(server.Id))
@@ -144,6 +145,7 @@ internal sealed class CheckedGroup
                 Group = Group,
                 ServerId = server.Id,
                 AcceptRemoteShutdown = true,
+                Metadata = MetadataOf(server),
                 InitialConfiguration = !_swarm.StartsEmpty && _configuration.Contains(server.Id)
                     ? _configuration
                     : Configuration.Empty,
@@ -502,6 +504,10 @@ internal sealed class CheckedGroup
     public bool HasLostDisk => Rules.Configuration.Servers.Any(member =>
         member.AwaitsPromotion
         || (member.Suffrage == Suffrage.Voter && Server(member.Id).Disk.Durable.Journal != member.Journal));
+
+    private ServerMetadata MetadataOf(SimulatedServer server) => _swarm.HasMetadata && server.IncarnationCount % 5 != 0
+        ? new([new("http", $"http://{server.Id}:{server.IncarnationCount / 2}")])
+        : ServerMetadata.Empty;
 
     private void OnStepped(Incarnation incarnation, string path)
     {

@@ -47,6 +47,9 @@ internal sealed record Swarm
     /// <summary>Whether servers restart with software that supports a later state machine version.</summary>
     public bool IsUpgraded { get; init; }
 
+    /// <summary>Whether the servers have metadata, which some restarts change or remove.</summary>
+    public bool HasMetadata { get; init; }
+
     /// <summary>
     /// Whether the servers start without a configuration and bootstrap by voting, as they do with discovery.
     /// </summary>
@@ -74,7 +77,11 @@ internal sealed record Swarm
     public static Swarm Draw(ulong seed, bool isDurable = false)
     {
         var swarm = WithQuiescence(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
-        return swarm with { Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) } };
+        return swarm with
+        {
+            Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) },
+            HasMetadata = SeededRandom.Stream(seed, "metadata").Chance(0.1),
+        };
     }
 
     /// <summary>Picks the default integrity settings, or frequent consistency checks and disk scrubs.</summary>

@@ -29,7 +29,8 @@ public sealed class ReferenceConfTests
     public void Every_key_is_a_setting_and_every_setting_has_a_key()
     {
         var keys = Keys(RaftSettings.DefaultConfig().GetValue("raft").GetObject(), "")
-            .Where(static key => !NotSettings.Any(part => key.StartsWith(part, StringComparison.Ordinal)));
+            .Where(static key => !NotSettings.Any(part => key.StartsWith(part, StringComparison.Ordinal)))
+            .Append("metadata"); // The section is empty, so it has no keys.
         var settings = Values(new RaftSettings { Group = "default", ServerId = Server1 }).Keys;
         Assert.Equal(settings.Order(), keys.Order());
     }
@@ -52,6 +53,7 @@ public sealed class ReferenceConfTests
     {
         ("server-id", _) => ("n7", "n7"),
         ("servers", _) => ("""[{ id = n7, address = "akka.tcp://raft@n7:1" }]""", "n7@akka.tcp://raft@n7:1"),
+        ("metadata", _) => ("{ http = a }", "[http, a]"),
         ("state-machine.max-version", _) => ("7", 7L),
         ("leader-lease-timeout", TimeSpan span) => ("501ms", span + Milliseconds(1)),
         ("heartbeat-timeout", TimeSpan span) => ("999ms", span - Milliseconds(1)),

@@ -337,6 +337,12 @@ internal static class Samples
                 Pace = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)),
             },
         }),
+        ("HeartbeatResponse/metadata", new HeartbeatResponse(Identified, 300)
+        {
+            State = new StateReport(131, 0) { Metadata = new([new("http", "http://a")]) },
+        }),
+        ("ConfigurationChanged/metadata", new ConfigurationChanged(
+            7, new([new Server(new ServerId("n1"), "a") { Metadata = new([new("http", "http://a"), new("zone", "")]) }]))),
         ("RaftStatus/failure", new RaftStatus(
             "bank", new ServerId("n1"), RaftRole.Follower, 300, default, new ServerId("n2"), null, 131, 127, 1, 132, 300, 131,
             Servers, 0, null, [])
