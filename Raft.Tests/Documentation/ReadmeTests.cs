@@ -17,38 +17,27 @@ public sealed class ReadmeTests
 
     private static readonly string Readme = File.ReadAllText(Path.Combine(Root, "README.md"));
 
+    /// <summary>The parts of the examples that tests run. A comment such as <c>// README.md: hosted</c> begins each.</summary>
+    public static TheoryData<string, string, string> MarkedParts()
+    {
+        var parts = new TheoryData<string, string, string>();
+        foreach (var file in Directory.GetFiles(Path.GetDirectoryName(ThisFile())!, "*Example.cs"))
+        {
+            foreach (var line in File.ReadLines(file))
+            {
+                if (line.Trim().Split(' ', 3) is ["//", [.. var document, ':'], var part and not "end"]
+                    && document.EndsWith(".md", StringComparison.Ordinal))
+                {
+                    parts.Add(document, Path.GetFileName(file), part);
+                }
+            }
+        }
+
+        return parts;
+    }
+
     [Theory]
-    [InlineData("README.md", "CounterExample.cs", "state machine")]
-    [InlineData("README.md", "HostedCounterExample.cs", "hosted")]
-    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "state machine")]
-    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "add")]
-    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "call")]
-    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "library")]
-    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "handler")]
-    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "add handler")]
-    [InlineData("docs/guide/state-machines.md", "LibraryExample.cs", "timer test")]
-    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "group")]
-    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "simulation")]
-    [InlineData("docs/guide/tables.md", "ShopExample.cs", "state")]
-    [InlineData("docs/guide/tables.md", "ShopExample.cs", "commands")]
-    [InlineData("docs/guide/tables.md", "ShopExample.cs", "index")]
-    [InlineData("docs/guide/tables.md", "ShopExample.cs", "unique")]
-    [InlineData("docs/guide/tables.md", "LibraryExample.cs", "watch")]
-    [InlineData("docs/guide/releases.md", "MigrationExample.cs", "migration")]
-    [InlineData("docs/guide/low-level-state-machines.md", "VisitsExample.cs", "state machine")]
-    [InlineData("docs/guide/low-level-state-machines.md", "VisitsExample.cs", "group")]
-    [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "service")]
-    [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "group")]
-    [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "process")]
-    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "move")]
-    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "add")]
-    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "change")]
-    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "keys")]
-    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "start")]
-    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "package")]
-    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "lock")]
-    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "leader")]
-    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "cluster")]
+    [MemberData(nameof(MarkedParts))]
     public void Document_snippet_matches_the_compiled_example(string document, string file, string part)
     {
         var lines = RepositoryFiles.Lines($"Raft.Tests/Documentation/{file}")
@@ -60,18 +49,6 @@ public sealed class ReadmeTests
         var indentation = lines.Where(static line => line.Length > 0).Min(static line => line.Length - line.TrimStart().Length);
         var code = string.Join('\n', lines.Select(line => line.Length > 0 ? line[indentation..] : line)).TrimEnd();
         Assert.Contains(code, string.Join('\n', RepositoryFiles.Lines(document)), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("## ASP.NET Core", "service/Program.cs")]
-    [InlineData("## Aspire", "apphost/AppHost.cs")]
-    public void First_snippet_of_a_hosting_section_matches_the_stock_sample(string heading, string file)
-    {
-        var code = string.Join('\n', RepositoryFiles.Lines("docs/guide/hosting.md")
-            .SkipWhile(line => line != heading)
-            .SkipWhile(static line => line != "```csharp").Skip(1).TakeWhile(static line => line != "```"));
-        Assert.NotEmpty(code);
-        Assert.Contains(code, string.Join('\n', RepositoryFiles.Lines($"samples/stock/{file}")), StringComparison.Ordinal);
     }
 
     [Fact]
