@@ -35,7 +35,7 @@ public sealed class SettingFormsTests
                 + "node-mailbox.max-requests state-machine-dispatcher.dedicated-threads.count "
                 + "state-machine-dispatcher.throughput",
             "Boolean: client-only inbound-filter.application-messages inbound-filter.enabled ready-before-bootstrap "
-                + "tls.clients-in-cluster tls.insecure",
+                + "remoting.separate-connections tls.clients-in-cluster tls.insecure",
             "Choice: remoting.transport tls.clients tls.default-role tls.identities",
             "Choices: object-formats",
             "List: inbound-filter.serializers types",

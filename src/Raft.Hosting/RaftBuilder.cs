@@ -11,6 +11,7 @@ using Raft.Collections.Client;
 using Raft.Collections.Hosting;
 using Raft.Locks;
 using Raft.Partitions;
+using Raft.Settings;
 
 namespace Raft.Hosting;
 
@@ -307,6 +308,21 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
+    /// Publishes a string about this server to all of its groups (<c>raft.metadata</c>), where it appears in
+    /// <see cref="Server.Metadata"/>. The section <c>Raft:Metadata</c> of the host's configuration takes precedence.
+    /// </summary>
+    /// <param name="key">1 to 64 characters from <c>A-Z a-z 0-9 _ -</c>, such as <c>http</c>. Case is ignored.</param>
+    /// <param name="value">The value. All keys and values together may have 512 bytes, or the startup fails.</param>
+    /// <exception cref="RaftConfigurationException">The key is invalid.</exception>
+    public RaftBuilder AddMetadata(string key, string value)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentNullException.ThrowIfNull(value);
+        RaftSettings.Check(ServerMetadata.IsKey(key), nameof(AddMetadata), key, "use 1 to 64 characters from A-Z a-z 0-9 _ -");
+        return AddHocon($"raft.metadata.{key.ToLowerInvariant()} = {HoconText.Quote(value)}");
+    }
+
+    /// <summary>
     /// Changes the settings of each group's client, such as its timeouts. Akka.Persistence entities have separate timeout
     /// settings.
     /// </summary>
@@ -338,6 +354,7 @@ public sealed class RaftBuilder
     /// system, which keeps running if the application's cluster member is downed, and does not affect the application's
     /// transport. With this call, locks that are still held at shutdown expire instead of being released, and the inbound
     /// filter admits all messages for the application's actors (<c>raft.inbound-filter.application-messages</c>).
+    /// The system also gets Raft's scheduler, transport and frame size, and logs each changed setting at its start.
     /// </summary>
     /// <param name="name">
     /// The actor system name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.

@@ -148,6 +148,8 @@ internal sealed partial class SectionReader(
             $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isGroupSection: true)}")),
         "tls.roles" => Block(
             Children(section).Select(static client => $"{Quote(client.Key)} = {Quote(client.Value?.ToLowerInvariant() ?? "")}")),
+        "metadata" => Block(
+            Children(section).Select(static item => $"{Quote(item.Key.ToLowerInvariant())} = {Quote(Text(item))}")),
         "tls.servers" => Block(
             Children(section).Select(static server => $"{Quote(server.Key)} = {ToHocon(server, SettingType.List)}")),
         "tls.authority" when section.GetChildren().Any() => ToHocon(section, SettingType.List),
@@ -188,7 +190,7 @@ internal sealed partial class SectionReader(
 
     private Address AddressOf(IConfigurationSection section, string? text)
     {
-        var scheme = _fallback.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var scheme = AddressScheme.Of(_fallback);
         var whole = text?.Contains("://", StringComparison.Ordinal) == true ? text : $"{scheme}://{systemName}@{text}";
         return Address.TryParse(whole, out var address) && address is { Host.Length: > 0, Port: >= 0 and <= ushort.MaxValue }
             && address.Protocol.StartsWith("akka.", StringComparison.Ordinal)
