@@ -52,7 +52,8 @@ internal static class JsonSnapshot
 
         TState Read(Stream stream)
         {
-            ReadOnlySpan<byte> json = ((MemoryStream)stream).GetBuffer().AsSpan(0, (int)stream.Length);
+            var json = new byte[stream.Length];
+            stream.ReadExactly(json);
             var state = (TState)JsonContract.States.Read(json, typeof(TState));
             return JsonUsage.FindLost(json, shape) is { } lost
                 ? throw new JsonException(lost.DescribeUnknown())

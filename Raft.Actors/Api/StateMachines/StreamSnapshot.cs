@@ -67,7 +67,11 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
 /// <summary>
 /// Restores a <see cref="StreamSnapshot"/> by buffering all blocks in memory and reading them as one stream. Not thread-safe.
 /// </summary>
-/// <remarks>Reading and installing are separate steps, so that an unreadable backup is refused before any change.</remarks>
+/// <remarks>
+/// Reading and installing are separate steps, so that an unreadable backup is refused before any change.
+/// <para>The callback must leave the stream at its end. Otherwise the snapshot is refused, because the restored state would lack
+/// what the other bytes hold. To drop data on purpose, read it or seek past it.</para>
+/// </remarks>
 /// <param name="read">
 /// A callback that reads the state, without changing the state machine, and returns an action that installs it. It must throw if
 /// the data is invalid, and the action must not.
@@ -94,8 +98,21 @@ public sealed class StreamRestore(Func<Stream, Action> read) : IStateMachineRest
     /// <inheritdoc />
     public void Check()
     {
-        _buffer.Position = 0;
-        _install ??= read(_buffer);
+        if (_install is not null)
+        {
+            return;
+        }
+
+        using var content = new RestoreStream(_buffer.GetBuffer().AsMemory(0, (int)_buffer.Length));
+        var install = read(content);
+        if (content.Position < content.Length)
+        {
+            throw new InvalidDataException(
+                $"the state machine's restore stopped at byte {content.Position} of {content.Length}, so its state would be "
+                + "incomplete. Run a build that reads the whole snapshot; to drop data on purpose, seek to the stream's end");
+        }
+
+        _install = install;
 
         // The restore may now wait for other groups, and should not hold the state twice meanwhile.
         _buffer = new MemoryStream();

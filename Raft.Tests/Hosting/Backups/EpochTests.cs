@@ -352,6 +352,6 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
 
         public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(static stream => stream.WriteByte(0));
 
-        public IStateMachineRestore BeginRestore() => new StreamRestore(static _ => static () => { });
+        public IStateMachineRestore BeginRestore() => StreamRestore.Of(static stream => stream.ReadByte(), static _ => { });
     }
 }

@@ -66,7 +66,9 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IResto
     {
         private PartitionMap? _map;
 
-        public void Add(ReadOnlyMemory<byte> block) => _map = PartitionJson.Read<PartitionMap>(block);
+        public void Add(ReadOnlyMemory<byte> block) => _map = _map is null
+            ? PartitionJson.Read<PartitionMap>(block)
+            : throw new InvalidDataException("the snapshot has a further block after the map");
 
         public void Check() => throw BlockSnapshot.ManualRestoreNotSupported();
 

@@ -168,7 +168,15 @@ internal sealed partial class PartitionMachine : IBackupSource
             }
         }
 
-        public void Check() => _images.ForEach(static image => image.Restore.Check());
+        public void Check()
+        {
+            if (_followsMarker)
+            {
+                throw new InvalidDataException($"the backup ends before a block of slot {_images[^1].Number}");
+            }
+
+            _images.ForEach(static image => image.Restore.Check());
+        }
 
         public string? FindConflict() => _images.Select(static image => (image.Restore as IRestoreCheck)?.FindConflict())
             .FirstOrDefault(static conflict => conflict is not null);

@@ -126,6 +126,11 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
         /// </summary>
         public Slot?[] Complete()
         {
+            if (_next is { } number)
+            {
+                throw new InvalidDataException($"the snapshot ends before a block of slot {number}");
+            }
+
             foreach (var restore in _restores.Values)
             {
                 restore.Complete();

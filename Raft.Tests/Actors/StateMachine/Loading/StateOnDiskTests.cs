@@ -162,6 +162,6 @@ public sealed class StateOnDiskTests : IDisposable
             new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"[\"/\",{_count}]")));
 
         public IStateMachineRestore BeginRestore() =>
-            StreamRestore.Of(stream => stream.Length > 0 ? 1 : 0, value => _count = value);
+            StreamRestore.Of(stream => stream.Seek(0, SeekOrigin.End) > 0 ? 1 : 0, value => _count = value);
     }
 }

@@ -21,7 +21,7 @@ public sealed class StateStreamTests
             byte[]? restored = null;
             using var outgoing = Outgoing(state);
             using var incoming = new IncomingState(
-                _ => StreamRestore.Of(stream => ((MemoryStream)stream).ToArray(), bytes => restored = bytes));
+                _ => StreamRestore.Of(stream => new BinaryReader(stream).ReadBytes((int)stream.Length), all => restored = all));
             for (var round = 0; round < 1000 && !incoming.IsComplete; round++)
             {
                 var sent = outgoing.ChunksFor(RequestFrom(incoming.Offset, isRepeated: round % 2 == 1)).ToArray();
