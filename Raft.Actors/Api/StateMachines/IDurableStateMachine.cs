@@ -23,6 +23,10 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
     /// The bookmark (the library's opaque recovery data) that was passed to the last <see cref="Commit"/>, or an empty buffer
     /// for a new state.
     /// </returns>
+    /// <remarks>
+    /// The library commits and syncs a new state at once. If the directory had files and there is no bookmark, it treats the
+    /// state as damaged.
+    /// </remarks>
     ReadOnlyMemory<byte> Open(string directory);
 
     /// <summary>
@@ -43,7 +47,7 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
     /// Blocks until all earlier commits are durable, including those of a previous process. The library then compacts their
     /// log entries.
     /// </summary>
-    /// <remarks>Called on a background thread, concurrently with later commands, commits and restores.</remarks>
+    /// <remarks>Usually called on a background thread, concurrently with later commands, commits and restores.</remarks>
     void Sync();
 
     /// <summary>

@@ -31,7 +31,7 @@ internal sealed class DurableState(
 
         try
         {
-            ResumeFrom(disk.Open(replica.Directory()));
+            Open(disk);
         }
         catch (StateDamagedException damage)
         {
@@ -65,6 +65,54 @@ internal sealed class DurableState(
     }
 
     /// <summary>
+    /// Opens the state, and gives a new one a bookmark before any command. Files without a bookmark are therefore never a new
+    /// state: they were copied in, or have lost it. Replaying the log on top of them would apply commands twice.
+    /// </summary>
+    private void Open(IDurableStateMachine disk)
+    {
+        var directory = replica.Directory();
+        var files = replica.Files;
+        var isNew = !files.HasStateFiles() || files.IsCreatingState();
+        var bookmark = isNew ? Create(disk, directory) : disk.Open(directory);
+        if (bookmark.IsEmpty && !isNew)
+        {
+            throw new StateDamagedException(
+                $"{directory} has files, but Open returned no bookmark, so it is unknown which commands they include. Commit "
+                + "must store the bookmark. Without another server, move the files away, and import their data with commands");
+        }
+
+        ResumeFrom(bookmark);
+        if (!isNew)
+        {
+            return;
+        }
+
+        if (state.LastApplied == 0)
+        {
+            disk.Commit(state.Bookmark.Write(state.Sessions));
+            disk.Sync();
+        }
+
+        files.SetCreatingState(false);
+    }
+
+    // Open creates files, and a crash may follow before the first bookmark is durable.
+    private ReadOnlyMemory<byte> Create(IDurableStateMachine disk, string directory)
+    {
+        replica.Files.SetCreatingState(true);
+        try
+        {
+            return disk.Open(directory);
+        }
+        catch
+        {
+            // The operator may respond by supplying the files, which must not pass for the work of Open.
+            replica.Files.SetCreatingState(replica.Files.HasStateFiles());
+            throw;
+        }
+    }
+
+    /// <summary>
     /// Loads the last applied index and the sessions from the bookmark, the metadata that is stored with the on-disk state.
     /// Empty bytes mean a new state.
     /// </summary>
@@ -75,7 +123,7 @@ internal sealed class DurableState(
             : ReadBookmark(bytes);
         state.MoveTo(bookmark);
         state.ReplaceSessions(sessions);
-        if (!bytes.IsEmpty)
+        if (bookmark.Index > 0)
         {
             state.PublishDispute();
             state.NotifyRestored();

@@ -36,6 +36,15 @@ internal interface IReplicaFiles
     /// <summary>Replaces the stored integrity flags durably.</summary>
     void WriteMarks(ReplicaMarks marks);
 
+    /// <summary>Returns whether the directory of the on-disk state has a file with content.</summary>
+    bool HasStateFiles();
+
+    /// <summary>Returns whether the on-disk state began in an empty directory, and may still lack a bookmark.</summary>
+    bool IsCreatingState();
+
+    /// <summary>Stores the result of <see cref="IsCreatingState"/> durably.</summary>
+    void SetCreatingState(bool isCreating);
+
     /// <summary>
     /// Moves a closed on-disk state to the quarantine directory, replacing an earlier one, and stores the integrity flags
     /// with <see cref="ReplicaMarks.IsQuarantined"/> set. If that flag is already set, the state is left over from a failed
@@ -70,13 +79,21 @@ internal interface IReplicaFiles
 
 /// <summary>Keeps the integrity flags in memory and discards replaced states, for tests and simulations.</summary>
 /// <param name="deleteState">Deletes the state on disk.</param>
-internal sealed class TransientReplicaFiles(Action deleteState) : IReplicaFiles
+/// <param name="hasStateFiles">Looks for the state's files; null if it has no real ones.</param>
+internal sealed class TransientReplicaFiles(Action deleteState, Func<bool>? hasStateFiles = null) : IReplicaFiles
 {
     private ReplicaMarks _marks = ReplicaMarks.None;
+    private bool _isCreatingState;
 
     public ReplicaMarks ReadMarks() => _marks;
 
     public void WriteMarks(ReplicaMarks marks) => _marks = marks;
+
+    public bool HasStateFiles() => hasStateFiles?.Invoke() == true;
+
+    public bool IsCreatingState() => _isCreatingState;
+
+    public void SetCreatingState(bool isCreating) => _isCreatingState = isCreating;
 
     public string QuarantineState(ReplicaMarks marks)
     {

@@ -27,6 +27,8 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
 
     private string MarksPath => Path.Combine(directory, "marks");
 
+    private string CreatingPath => Path.Combine(directory, "state-creating");
+
     /// <summary>Returns the file name of an entry's archive. The names sort in log order.</summary>
     public static string ArchiveName(long term, long index) =>
         FormattableString.Invariant($"state-{term:D19}-{index:D19}.raftbackup");
@@ -97,6 +99,28 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
         var bytes = writer.ToArray();
         fileSystem.CreateDirectory(directory, isRoot: true);
         AtomicFile.Replace(fileSystem, MarksPath, _ => bytes, isDurable: true);
+    }
+
+    public bool HasStateFiles()
+    {
+        var state = Path.Combine(directory, StateName);
+        return fileSystem.DirectoryExists(state) && fileSystem.GetSize(state) > 0;
+    }
+
+    public bool IsCreatingState() => fileSystem.FileExists(CreatingPath);
+
+    public void SetCreatingState(bool isCreating)
+    {
+        if (isCreating)
+        {
+            fileSystem.CreateDirectory(directory, isRoot: true);
+            AtomicFile.Replace(fileSystem, CreatingPath, static _ => new byte[1], isDurable: true);
+        }
+        else
+        {
+            fileSystem.Delete(CreatingPath);
+            fileSystem.SyncDirectory(directory);
+        }
     }
 
     public string QuarantineState(ReplicaMarks marks)

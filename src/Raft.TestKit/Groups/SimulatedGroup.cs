@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.Storage.Files;
 using Raft.Actors.Transport;
 using Raft.Settings;
 using Raft.Tables;
@@ -187,6 +188,8 @@ internal sealed class SimulatedGroup
         ? Directory.CreateDirectory(Path.Combine(root, server.Id.Value)).FullName
         : throw new InvalidOperationException("a durable state machine needs a directory; set RaftTestGroup.StateDirectory");
 
+    private bool HasStateFiles(SimulatedServer server) => LocalFileSystem.Instance.GetSize(CreateStateDirectory(server)) > 0;
+
     private void DeleteStateDirectory(SimulatedServer server) => Directory.Delete(CreateStateDirectory(server), recursive: true);
 
     private void ForEachLink(SimulatedServer server, Action<ServerId, ServerId> change)
@@ -221,6 +224,6 @@ internal sealed class SimulatedGroup
                 CommittedUpTo = static _ => [],
             },
             _world.Now);
-        _files[server] = new TransientReplicaFiles(() => DeleteStateDirectory(server));
+        _files[server] = new TransientReplicaFiles(() => DeleteStateDirectory(server), () => HasStateFiles(server));
     }
 }

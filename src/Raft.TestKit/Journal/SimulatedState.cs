@@ -21,6 +21,9 @@ internal sealed class SimulatedState(SeededRandom random)
     /// <summary>The last commit that is guaranteed to survive a power failure.</summary>
     public StateCommit? Synced => _commits[0];
 
+    /// <summary>Whether the directory has files. Opening creates them, even without a commit.</summary>
+    public bool HasFiles { get; private set; }
+
     /// <summary>Opens the state and returns its last commit.</summary>
     public StateCommit? Open()
     {
@@ -31,6 +34,7 @@ internal sealed class SimulatedState(SeededRandom random)
             _commits.Add(null);
         }
 
+        HasFiles = true;
         return _commits[^1];
     }
 
@@ -39,7 +43,19 @@ internal sealed class SimulatedState(SeededRandom random)
     public void Sync() => _commits.RemoveRange(0, _commits.Count - 1);
 
     /// <summary>Simulates external deletion of the files. A state machine that has them open is unaffected.</summary>
-    public void Delete() => _isDeleted = true;
+    public void Delete()
+    {
+        _isDeleted = true;
+        HasFiles = false;
+    }
+
+    /// <summary>Replaces the files of a stopped server with a copy of their data that lacks the bookmark.</summary>
+    public void LoseBookmark()
+    {
+        var last = _commits[^1];
+        _commits.Clear();
+        _commits.Add(last is null ? null : last with { Bookmark = default });
+    }
 
     /// <summary>
     /// Handles a crash by discarding a random suffix of the unsynced commits. The surviving commits remain unsynced, because

@@ -536,6 +536,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. SlowServers,
         .. VerdictInputs,
         .. JournalReads,
+        .. LowLevel,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
             "        replica.Changes?.Restored(Revision);\n", string.Empty, "plain"),
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")

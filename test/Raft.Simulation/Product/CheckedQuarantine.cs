@@ -41,6 +41,12 @@ internal sealed class CheckedQuarantine : IReplicaFiles
 
     public void WriteMarks(ReplicaMarks marks) => _files.WriteMarks(marks);
 
+    public bool HasStateFiles() => _replica.Disk.State.HasFiles;
+
+    public bool IsCreatingState() => _files.IsCreatingState();
+
+    public void SetCreatingState(bool isCreating) => _files.SetCreatingState(isCreating);
+
     public string QuarantineState(ReplicaMarks marks)
     {
         var keepsEarlierState = marks.IsQuarantined || ReadMarks().IsQuarantined;

@@ -187,6 +187,28 @@ internal static class ClusterFaults
         }
     }
 
+    /// <summary>Restarts a server with a state on disk that has its data, but no bookmark.</summary>
+    public static async Task LoseBookmarkAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var server = run.PickServer();
+        var durable = cluster.Groups.Where(static one => one is { Service.IsDurable: true, IsMap: false });
+        var group = run.Pick(durable.Where(one => one.CanLose(server)));
+        if (cluster.Plan.FragileServers > 1 || group?[server] is not { IsIntact: true } replica)
+        {
+            return;
+        }
+
+        run.Begin($"{server} in {group.Name}");
+        var process = group.Service.ProcessOf(server);
+        process.Kill();
+        replica.Disk.State.LoseBookmark();
+        replica.DamagedAt = cluster.Now;
+        replica.LacksBookmark = true;
+        process.StartProcess();
+        await cluster.UntilAsync(() => replica.DamagedAt is null, RepairTime);
+    }
+
     public static async Task DivergeAsync(StepRun run)
     {
         var cluster = run.Cluster;

@@ -36,6 +36,9 @@ internal sealed class Replica
     /// <summary>When the state on disk was damaged; null while it is intact.</summary>
     public TimeSpan? DamagedAt { get; set; }
 
+    /// <summary>Whether the damage is a missing bookmark, which the state machine does not notice.</summary>
+    public bool LacksBookmark { get; set; }
+
     /// <summary>Whether a row of a typed state in memory may have a flipped bit.</summary>
     public bool HasDamagedRow { get; set; }
 
@@ -77,7 +80,7 @@ internal sealed class Replica
 
     public void MayHitDamage(double rate)
     {
-        if (DamagedAt is not null && _random.Chance(rate))
+        if (DamagedAt is not null && !LacksBookmark && _random.Chance(rate))
         {
             throw new StateDamagedException("a simulated checksum mismatch");
         }
@@ -92,7 +95,13 @@ internal sealed class Replica
     public void Commit(ReadOnlyMemory<byte> bookmark, object content)
     {
         MayHitDamage(0.02);
-        Files.HasNewState = true;
+        if (LacksBookmark)
+        {
+            Cluster.Report($"a state without a bookmark was taken for an empty one; {Group.Name} {Id}");
+        }
+
+        // The first commit of a new state has only its bookmark.
+        Files.HasNewState |= !Files.IsCreatingState();
         Disk.State.Commit(new StateCommit(bookmark, content));
     }
 
@@ -119,6 +128,7 @@ internal sealed class Replica
         Cluster.Coverage.Count("state quarantined");
         Disk.State.Delete();
         DamagedAt = null;
+        LacksBookmark = false;
     }
 }
 

@@ -55,6 +55,34 @@ public sealed class StateOnDiskTests : IDisposable
         Assert.Equal(1L, visits.Query("/"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Data_without_a_bookmark_is_neither_served_nor_changed(bool isNewGroup)
+    {
+        await RunAsync(server => UntilAsync<Applied>(server, new Apply("/")));
+        using (var copied = new Visits())
+        {
+            copied.Open(State);
+            copied.Apply(new Command(1, 1, default, "/copied", default, 0));
+            copied.Commit(default);
+        }
+
+        if (isNewGroup)
+        {
+            Directory.Move(_directory["data"], _directory["old"]);
+            Directory.CreateDirectory(Path.GetDirectoryName(State)!);
+            Directory.Move(_directory["old", "g", "n1", "state"], State);
+        }
+
+        await RunAsync(server => UntilNotServingAsync(server, "no bookmark"));
+        await RunAsync(server => UntilNotServingAsync(server, "no bookmark"));
+
+        using var visits = new Visits();
+        Assert.True(visits.Open(State).IsEmpty);
+        Assert.Equal(1L, visits.Query("/copied"));
+    }
+
     [Fact]
     public async Task Upgrade_moves_the_state_to_disk_and_a_downgrade_does_not_treat_it_as_empty()
     {

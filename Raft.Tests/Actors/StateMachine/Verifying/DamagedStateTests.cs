@@ -59,7 +59,11 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         var follower = (await StartWithState()).Follower;
         FreeBytes[follower.Id] = follower.Settings.Admission.DiskReserve + 1;
         var hasCommittedBesideIt = false;
-        BuildOf(follower.Id).BeforeCommit = () => hasCommittedBesideIt |= File.Exists(QuarantinedFile(follower));
+
+        // The empty state that precedes the leader's commits only its bookmark.
+        var files = new ReplicaFiles(PathOf(follower.Id));
+        BuildOf(follower.Id).BeforeCommit =
+            () => hasCommittedBesideIt |= !files.IsCreatingState() && File.Exists(QuarantinedFile(follower));
         BuildOf(follower.Id).IsDamaged = true;
         await ReadStale(follower);
 
