@@ -126,7 +126,7 @@ internal sealed partial class RaftNode
     /// <summary>Offers a message to each component. The installer claims the snapshots that come from the leader.</summary>
     private bool DispatchToComponents(object message) =>
         _followerReads.Handle(message) || _forwarder.Handle(message) || _snapshotInstaller.Handle(message)
-        || _snapshots.Handle(message) || _compaction.Handle(message) || _bootstrapper.Handle(message)
+        || _adoption.Handle(message) || _snapshots.Handle(message) || _compaction.Handle(message) || _bootstrapper.Handle(message)
         || HandleStateMachineReport(message) || _safeguards.Handle(message, _leader);
 
     /// <summary>Returns whether a message belongs to an election or a leadership that has ended, and can be ignored.</summary>

@@ -103,6 +103,7 @@ internal sealed partial class RaftNode
         _compaction.CompactIfDue(followers);
         _eviction.EvictIfDue(followers);
         _snapshotCleaner.SweepIfDue(followers);
+        _adoption.BeginIfDue();
         _snapshots.TakeIfDue();
     }
 

@@ -60,6 +60,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly SnapshotCoordinator _snapshots;
     private readonly SnapshotInstaller _snapshotInstaller;
     private readonly SnapshotSelector _snapshotSelector;
+    private readonly StateAdoption _adoption;
     private readonly LogCompactor _compaction;
     private readonly LogEviction _eviction;
     private readonly SnapshotCleaner _snapshotCleaner;
@@ -116,6 +117,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _snapshotInstaller = new SnapshotInstaller(
             state, effects, _machine, integrity, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotSelector = new SnapshotSelector(state, effects, _retainedSnapshots, _machine);
+        _adoption = new StateAdoption(state, effects, _machine, _retainedSnapshots, _snapshots);
         _compaction = new LogCompactor(state, effects, _retainedSnapshots, _machine, integrity);
         _eviction = new LogEviction(state, _machine, environment.LogCache);
         _snapshotCleaner = new SnapshotCleaner(state, effects, _retainedSnapshots, _snapshots);
@@ -127,7 +129,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _bootstrapper = new GroupBootstrapper(state, effects);
         _forwarder = new RequestForwarder(state, effects);
         var release = new ReleaseReadiness(state, effects, _machine);
-        _health = new LocalHealth(state, _bootstrapper, _machine, integrity, release, _snapshots);
+        _health = new LocalHealth(state, _bootstrapper, _machine, integrity, release, _snapshots, _adoption);
         _safeguards = new Safeguards(state, effects, _machine, _health, _faults, disk, _storageRepair, _erasure);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         var queries = new QueryDispatcher(state, effects, _machine.Shared.Queries);

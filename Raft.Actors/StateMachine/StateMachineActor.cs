@@ -155,6 +155,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter, _state.Layer is not null)
         {
             ReplaysCommands = _state.Layer is null && _state.Machine is not IDurableStateMachine,
+            IsDurable = _state.Machine is IDurableStateMachine,
             LastStop = _marks.Current.LastStop,
             Contract = IContractSource.Of(_state.Machine),
         });

@@ -40,6 +40,12 @@ internal sealed class StateMachineProxy(
     /// <summary>False while the state machine is waiting for its state from a snapshot.</summary>
     public bool HasState { get; private set; } = true;
 
+    /// <summary>Whether the state machine exists, but has yet to open its on-disk state.</summary>
+    public bool IsOpening { get; private set; }
+
+    /// <summary>Where the on-disk state ended when it was last opened; null if there is none.</summary>
+    public StateOpened? Opened { get; private set; }
+
     /// <summary>The snapshot that the state machine is loading; null if there is none.</summary>
     public StoredSnapshot? Loading { get; private set; }
 
@@ -140,6 +146,7 @@ internal sealed class StateMachineProxy(
     public void OnCreated(StateMachineCreated created, IReplicaLayerFactory? layer)
     {
         var settings = state.Settings;
+        IsOpening = created.IsDurable;
         ReplayCheck.LastStop = created.LastStop;
         Profile = Profile with
         {
@@ -157,6 +164,8 @@ internal sealed class StateMachineProxy(
     /// <summary>Records that the state machine has opened its on-disk state.</summary>
     public void OnOpened(StateOpened opened)
     {
+        IsOpening = false;
+        Opened = opened;
         Profile = Profile with { IsDurable = true };
         effects.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
     }

@@ -71,7 +71,7 @@ internal enum Impairments
     /// <summary>The replayed state has yet to be compared with the hash from before the restart.</summary>
     UncheckedReplay = 1 << 8,
 
-    /// <summary>The application's factory has yet to return the state machine.</summary>
+    /// <summary>The state machine is being created or opened, or a forced recovery is adopting its state.</summary>
     StateMachineStarting = 1 << 9,
 
     /// <summary>A journal write has exceeded <c>raft.journal.stall-timeout</c>.</summary>

@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Health;
 /// </summary>
 internal sealed class LocalHealth(
     NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine, ReplicaIntegrity integrity,
-    ReleaseReadiness release, SnapshotCoordinator snapshots)
+    ReleaseReadiness release, SnapshotCoordinator snapshots, StateAdoption adoption)
 {
     private const string MissedRecovery = "its group was recovered by force, and it waits to be added and to get the new log "
         + "(docs/operations/troubleshooting.md, Two histories)";
@@ -33,7 +33,7 @@ internal sealed class LocalHealth(
         | When(!machine.HasState && !IsAwaitingRepair, Impairments.AwaitingState)
         | When(machine.IsBlockedBySkip, Impairments.PendingSkip)
         | When(machine.ReplayCheck.UncheckedReason is not null, Impairments.UncheckedReplay)
-        | When(state.Identity.Build is null, Impairments.StateMachineStarting)
+        | When(state.Identity.Build is null || machine.IsOpening || adoption.IsUnfinished, Impairments.StateMachineStarting)
         | When(state.IsJournalStalled, Impairments.JournalStalled)
         | When(integrity.Damage is not null, Impairments.StateDamaged)
         | When(release.IsRefused, Impairments.ReleaseRefused)

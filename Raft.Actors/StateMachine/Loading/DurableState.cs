@@ -38,7 +38,7 @@ internal sealed class DurableState(
             // Leave the damaged files in place until a leader offers its own state, because they may be the only copy of the
             // data.
             state.UseDisk(disk);
-            replica.Node.Tell(new StateOpened(0));
+            replica.Node.Tell(new StateOpened(0, 0, 0, default));
             replica.Control.IsolateDamaged(damage.Message);
             return;
         }
@@ -60,7 +60,7 @@ internal sealed class DurableState(
             condition.CancelQuarantine();
         }
 
-        replica.Node.Tell(new StateOpened(state.LastApplied));
+        replica.Node.Tell(new StateOpened(state.LastApplied, state.LastAppliedTerm, state.Version, state.Group));
         scrubs.Schedule(isFirst: true);
     }
 

@@ -41,7 +41,8 @@ internal sealed class NodeComponentFixture
         Retained = new RetainedSnapshots(State, Effects);
         Snapshots = new SnapshotCoordinator(State, Effects, Machine, Integrity, Retained, Observations);
         var release = new ReleaseReadiness(State, Effects, Machine);
-        Health = new LocalHealth(State, Bootstrapper, Machine, Integrity, release, Snapshots);
+        var adoption = new StateAdoption(State, Effects, Machine, Retained, Snapshots);
+        Health = new LocalHealth(State, Bootstrapper, Machine, Integrity, release, Snapshots, adoption);
         Compactor = new LogCompactor(State, Effects, Retained, Machine, Integrity);
         Effects.StateMachine = Effects.Address("machine");
         Retained.Start(Effects.Address("store"));

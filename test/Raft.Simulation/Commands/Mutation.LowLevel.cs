@@ -9,5 +9,7 @@ internal sealed partial record Mutation
     [
         ForProduct("low level: files without a bookmark are an empty state", DurableState, "bookmark.IsEmpty && !isNew", "false")
             with { Needs = "durable,lost bookmark" },
+        ForProduct("low level: a recovery ignores a state that is ahead of its log", "Node/Snapshotting/StateAdoption.cs",
+            "opened.Index > state.CommitIndex", "false") with { Needs = "durable,recover" },
     ];
 }

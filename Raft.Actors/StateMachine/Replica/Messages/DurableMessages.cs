@@ -1,8 +1,11 @@
 namespace Raft.Actors.StateMachine.Replica.Messages;
 
 /// <summary>To the node: the state machine has opened its on-disk state.</summary>
-/// <param name="Index">The index of the last entry in the state. It may exceed the node's commit index.</param>
-internal sealed record StateOpened(long Index);
+/// <param name="Index">The index of the last entry in the state. It may exceed the node's commit index, and its log.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Version">The state machine version at that entry.</param>
+/// <param name="Group">The group whose log produced the state.</param>
+internal sealed record StateOpened(long Index, long Term, int Version, GroupIdentity Group);
 
 /// <summary>
 /// To the node: the on-disk state includes entries that the group has discarded or skipped. It must be replaced by the

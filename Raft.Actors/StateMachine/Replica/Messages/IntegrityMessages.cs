@@ -7,6 +7,9 @@ internal sealed record StateMachineCreated(
     /// <summary>Whether the state is in memory, and a restart rebuilds it by running the logged commands again.</summary>
     public bool ReplaysCommands { get; init; }
 
+    /// <summary>Whether the state is on disk, so that <see cref="StateOpened"/> follows.</summary>
+    public bool IsDurable { get; init; }
+
     public RequestContract? Contract { get; init; }
 
     /// <summary>The hash at the last graceful stop; null if there is none.</summary>

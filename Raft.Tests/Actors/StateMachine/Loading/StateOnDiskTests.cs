@@ -106,11 +106,11 @@ public sealed class StateOnDiskTests : IDisposable
     }
 
     /// <summary>
-    /// If an on-disk state that is ahead of the log were served, the state machine would skip the next entries as already
-    /// applied, and acknowledged writes would be lost.
+    /// The log must continue after the state. Otherwise the state machine would skip the next entries as already applied, and
+    /// acknowledged writes would be lost.
     /// </summary>
     [Fact]
-    public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_kept_but_not_served()
+    public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_adopted()
     {
         await RunAsync(server => VisitAsync(server, 1));
         DirectoryCopy.Create(_directory["data"], _directory["short"]);
@@ -128,12 +128,10 @@ public sealed class StateOnDiskTests : IDisposable
 
         await RecoverAsync();
 
-        await RunAsync(server => UntilNotServingAsync(server, "does not match its log"));
-
-        Directory.Move(State, _directory["long", "g", "n1", "state"]);
-        Directory.Move(_directory["data"], _directory["short"]);
-        Directory.Move(_directory["long"], _directory["data"]);
+        await RunAsync(server => UntilAsync<RaftStatus>(server, new GetStatus(), status => status.Role == RaftRole.Leader));
         await RunAsync(server => VisitAsync(server, 6));
+        await RecoverAsync();
+        await RunAsync(server => VisitAsync(server, 7));
     }
 
     private static async Task VisitAsync(IActorRef server, long count)

@@ -1,0 +1,104 @@
+using Akka.Event;
+using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>Lets a server that was recovered by force continue from its on-disk state, if that is ahead of its log.</summary>
+/// <remarks>
+/// n3 has fetched the leader's state, which ends with entry 23, while its log still ends with entry 14. The other servers are
+/// lost, and the recovery appends its configuration as entry 15, which contradicts the only copy of the data. Only the
+/// application can open the state, so the node corrects that before its first election: one journal write replaces the log with
+/// a checkpoint at entry 23, and appends the recovery's entries after it. Nothing committed is lost, because a state has only
+/// committed entries, and all earlier ones.
+/// </remarks>
+internal sealed class StateAdoption(
+    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
+{
+    // The number of the latest checkpoint that was begun for the state; 0 if there is none.
+    private long _number;
+
+    /// <summary>Whether an election must wait, because a leader would replicate the recovery's entries where they are.</summary>
+    public bool IsUnfinished => IsDue || snapshots.Pending?.Number == _number;
+
+    private bool IsDue => machine.Opened is { } opened && IsFreshlyRecovered && IsAheadOfLog(opened)
+        && machine.StoppedReason is null && state.Settings.Snapshots.IsEnabled;
+
+    // Nobody leads the recovery's own term, so no other server has its entries yet.
+    private bool IsFreshlyRecovered => state.Term > 0 && state.Term == state.Configuration.Recoveries.Term;
+
+    private ForcedRecovery Recovery => state.Configuration.Recoveries.All[^1];
+
+    /// <summary>Begins the checkpoint, which takes effect once the state is synced.</summary>
+    public void BeginIfDue()
+    {
+        if (!IsDue || snapshots.Pending is not null || snapshots.IsBackingOff)
+        {
+            return;
+        }
+
+        var opened = machine.Opened!;
+        var (index, before) = state.Configurations.At(Math.Min(opened.Index, Recovery.LastLogIndex));
+        _number = snapshots.Begin(first: null);
+        var view = new ViewTaken(_number, opened.Index, opened.Term, [], null, View: null);
+        var write = new WriteSnapshot(view, WithVersionOfState(before), index);
+        state.Journal.WhenDurable(() => effects.Tell(retained.Snapshotter, write));
+    }
+
+    /// <summary>Handles the sync of the state for that checkpoint. Returns false for any other message.</summary>
+    public bool Handle(object message)
+    {
+        if (message is not CheckpointReached { Checkpoint: var checkpoint } || checkpoint.Number != _number
+            || snapshots.Pending?.Number != _number)
+        {
+            return false;
+        }
+
+        if (IsFreshlyRecovered)
+        {
+            MoveRecoveryBehind(checkpoint);
+        }
+        else
+        {
+            snapshots.Abandon("a new term has started");
+        }
+
+        return true;
+    }
+
+    // A state that an earlier recovery has abandoned is not ahead: the log continues another history.
+    private bool IsAheadOfLog(StateOpened opened) =>
+        opened.Group == state.Identity.Group && opened.Index > state.CommitIndex && opened.Term < Recovery.Term
+        && state.Log.TermAt(opened.Index) != opened.Term && !TermLimits.IsRecoveryBetween(opened.Term, Recovery.LastLogTerm);
+
+    private void MoveRecoveryBehind(StoredSnapshot checkpoint)
+    {
+        // The recovery of a fixed partition has one command. It is the last entry, which is never evicted from memory.
+        var entries = new List<LogEntry>();
+        for (var index = Recovery.LastLogIndex + 1; index <= state.Log.LastIndex; index++)
+        {
+            entries.Add(state.Log.SlotAt(index).Entry!);
+        }
+
+        entries[0] = entries[0] with { Data = ConfigurationCodec.Encode(WithVersionOfState(state.Configuration)) };
+        snapshots.Complete(checkpoint, discardsLog: true, whenDurable: OnAdopted);
+        entries.ForEach(entry => state.Append(entry with { Index = state.Log.LastIndex + 1 }));
+    }
+
+    private Configuration WithVersionOfState(Configuration configuration) =>
+        configuration.WithStateMachineVersion(Math.Max(configuration.StateMachineVersion, machine.Opened!.Version));
+
+    private void OnAdopted(StoredSnapshot checkpoint)
+    {
+        effects.Logger.Warning(
+            "{Server} continued its forced recovery from its on-disk state at entry {Index}, which was ahead of its log at entry "
+                + "{LastIndex}",
+            state.Name, checkpoint.Index, Recovery.LastLogIndex);
+        state.CommitSnapshot(checkpoint);
+        machine.Load(checkpoint, libraryOnly: false);
+    }
+}
