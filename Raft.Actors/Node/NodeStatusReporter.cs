@@ -68,6 +68,8 @@ internal sealed class NodeStatusReporter(
             CommandTimes = leader is null ? null : proposals.Latencies.Times,
             IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
             IsDiskFull = state.Disk.Shortage is not null,
+            IsLogFull = health.Snapshots.HasLogStayedFull,
+            SnapshotProblem = health.Snapshots.Problem,
             Build = state.Identity.Build,
             Integrity = health.Integrity.Status,
         };

@@ -42,14 +42,19 @@ public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(RaftOutcome.
         + "limit; send fewer commands at once or raise the enqueue timeout";
 }
 
-/// <summary>Admission control rejected the request because too many are in flight. The request was not applied.</summary>
+/// <summary>
+/// Admission control rejected the request, because too many are in flight or the leader's log is full. It was not applied.
+/// </summary>
 /// <param name="InFlight">The number of commands in flight or, for a read, the number of waiting reads.</param>
 /// <param name="RetryAfter">The suggested delay before a retry.</param>
 public sealed record Overloaded([Signed] int InFlight, TimeSpan RetryAfter) : RaftFailure(RaftOutcome.NotDone)
 {
+    /// <summary>The cause, if it is not the number of requests; otherwise null.</summary>
+    [Key(4)] public string? Reason { get; init; }
+
     /// <inheritdoc />
-    public override string Message =>
-        $"the server is overloaded ({InFlight} requests in flight); try again in {RetryAfter.TotalMilliseconds:0} ms";
+    public override string Message => (Reason ?? $"the server is overloaded ({InFlight} requests in flight)")
+        + $"; try again in {RetryAfter.TotalMilliseconds:0} ms";
 }
 
 /// <summary>

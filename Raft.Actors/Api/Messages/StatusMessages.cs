@@ -182,6 +182,15 @@ public sealed record RaftStatus(
 
     /// <summary>The result of the last replica consistency check, and any known damage or divergence of the state.</summary>
     [Key(47)] public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
+
+    /// <summary>
+    /// Whether the log has been at <c>raft.snapshots.max-log-bytes</c> for <c>raft.health.max-lag</c>, so that the server stores
+    /// no more commands. <see cref="SnapshotProblem"/> has the cause.
+    /// </summary>
+    [Key(48)] public bool IsLogFull { get; init; }
+
+    /// <summary>Describes a log that stays full, or that is half full while snapshots fail; otherwise null.</summary>
+    [Key(49)] public string? SnapshotProblem { get; init; }
 }
 
 /// <summary>

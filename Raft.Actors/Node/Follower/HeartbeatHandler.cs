@@ -63,7 +63,7 @@ internal sealed class HeartbeatHandler(
             NotServing = health.NotServingReason,
             State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
             {
-                Lagging = health.LagReason ?? health.StateMachine.StallReason,
+                Lagging = health.LagReason ?? health.StateMachine.StallReason ?? health.Snapshots.FullLogReason,
                 Release = health.Release.Fitness,
                 LeaderPriority = state.Settings.LeaderPriority,
                 UnreachablePeers = countUnreachablePeers(),

@@ -20,6 +20,8 @@ internal sealed class LocalHealth(
 
     public ReleaseReadiness Release => release;
 
+    public SnapshotCoordinator Snapshots => snapshots;
+
     public StateMachineMonitor StateMachine { get; } = new(state, machine);
 
     /// <summary>What this server may do now.</summary>
@@ -45,7 +47,7 @@ internal sealed class LocalHealth(
     /// <summary>Whether the server has nothing to report or to request, so that it can do without heartbeats.</summary>
     public bool MayQuiesce =>
         Eligibility.MayServe && !snapshots.NeedsLeaderSnapshot && state.Disk.Shortage is null && LagReason is null
-        && release.IsSettled;
+        && release.IsSettled && !state.IsLogFull;
 
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason

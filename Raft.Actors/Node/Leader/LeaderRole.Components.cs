@@ -60,7 +60,7 @@ internal sealed partial class LeaderRole
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
         _evaluation = new EvaluationQueue(state, effects, _leadership, proposals);
         var validator = new ProposalValidator(state, effects, machine, Types, _versionGate, disks);
-        Admission = new AdmissionController(state, effects, machine, _leadership, proposals, validator, _evaluation);
+        Admission = new AdmissionController(state, effects, machine, _leadership, proposals, validator, _evaluation, snapshots);
         Changes = new ConfigurationChanges(
             state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine, integrity);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);

@@ -38,6 +38,8 @@ internal sealed class SnapshotCoordinator(
     // A trial is an early snapshot whose estimate does not fit. It is abandoned when less than its margin is free.
     private (long Number, long Margin)? _trial;
     private long _abandonedTrialIndex;
+    private TimeSpan? _logFullSince;
+    private string? _lastFailure;
 
     /// <summary>The snapshot being taken or received; null if there is none.</summary>
     public PendingSnapshot? Pending { get; private set; }
@@ -57,6 +59,43 @@ internal sealed class SnapshotCoordinator(
     public long NextSnapshotBytes => machine.Profile.IsDurable || !state.Settings.Snapshots.IsEnabled
         ? 0
         : (retained.Newest?.Content.Bytes ?? 0) + _policy.BytesSinceSnapshot;
+
+    /// <summary>Whether the log has been full for longer than a burst or a usual snapshot would explain.</summary>
+    public bool HasLogStayedFull => _logFullSince is { } since && state.Now - since > state.Settings.MaxLag;
+
+    /// <summary>Says that the log is full, and why no snapshot has compacted it; null while it has room.</summary>
+    public string? FullLogReason => state.IsLogFull ? $"its log is full (raft.snapshots.max-log-bytes), and {Obstacle}" : null;
+
+    /// <summary>Describes a log that stays full, or that failing snapshots will soon fill; otherwise null.</summary>
+    public string? Problem
+    {
+        get
+        {
+            if (HasLogStayedFull)
+            {
+                return FullLogReason;
+            }
+
+            return _lastFailure is not null && state.IsLogHalfFull
+                ? $"its log has half of raft.snapshots.max-log-bytes, and {Obstacle}"
+                : null;
+        }
+    }
+
+    private string Obstacle
+    {
+        get
+        {
+            if (_lastFailure is not null)
+            {
+                return $"its last snapshot failed: {_lastFailure}";
+            }
+
+            return Pending is { IsReceived: false }
+                ? $"its snapshot has not ended after {(long)(state.Now - _startedAt).TotalSeconds} s"
+                : $"no snapshot has compacted it ({GetRejection() ?? "one is due"})";
+        }
+    }
 
     // No hash is agreed during a dispute, and a restart would recompute this side of it, perhaps with the other side's build.
     private bool IsDisputedStateUnsaved => integrity.Dispute is { } dispute && WouldReplayCommandUpTo(dispute.Index);
@@ -137,6 +176,7 @@ internal sealed class SnapshotCoordinator(
     /// <summary>Takes a snapshot if one is due.</summary>
     public void TakeIfDue()
     {
+        _logFullSince = state.IsLogFull ? _logFullSince ?? state.Now : null;
         SuperviseEarlySnapshot();
         if (machine.StoppedAt is not null || GetRejection() is not null)
         {
@@ -402,6 +442,7 @@ internal sealed class SnapshotCoordinator(
         void OnCompleted()
         {
             Pending = null;
+            _lastFailure = null;
             retained.Replace(snapshots);
             _policy.OnSnapshotTaken(snapshot.Index, CommittedBytesAfter(snapshot.Index), state.Now);
             whenDurable(snapshot);
@@ -429,6 +470,7 @@ internal sealed class SnapshotCoordinator(
 
         effects.Logger.Warning(
             "{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
+        _lastFailure = reason;
         ClearFailed(pending);
         _policy.OnSnapshotFailed(state.Now);
         RespondToWaiting(new SnapshotNotTaken(reason));

@@ -12,7 +12,7 @@ internal enum MemberState
 
     Nonvoter,
 
-    /// <summary>It keeps up, but its disk is down to the reserve, so it counts only for reads and deletions.</summary>
+    /// <summary>It keeps up, but its disk is down to the reserve, or it leads with a full log. It refuses writes.</summary>
     Full,
 
     /// <summary>It responds, but does not keep up in storing or applying entries, or is out of the leader's reach.</summary>
@@ -149,6 +149,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         ? string.Join("; ", slow.Select(static member => $"{member.Label} is slow: {member.Status!.Slow}"))
         : null;
 
+    /// <summary>Describes a member whose log will soon be full; null if there is none.</summary>
+    private string? FailingSnapshots => Members.Where(static member => member.Status?.SnapshotProblem is not null)
+        .Select(static member => $"{member.Label} reports: {member.Status!.SnapshotProblem}")
+        .FirstOrDefault();
+
     private bool HasUnconfirmedLinks => HealthyFollowers.Any(
         from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
@@ -183,7 +188,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             {
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
-                    .FirstOrDefault() ?? ReleaseConflict ?? Nonmembers ?? BrokenLink ?? SlowMembers ?? Leader?.ClockProblem;
+                    .FirstOrDefault() ?? ReleaseConflict ?? Nonmembers ?? BrokenLink ?? FailingSnapshots ?? SlowMembers
+                    ?? Leader?.ClockProblem;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));
@@ -331,6 +337,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return MemberState.Leaderless;
         }
 
+        if (own.IsLogFull)
+        {
+            return leader.ServerId == server.Id ? MemberState.Full : MemberState.Lagging;
+        }
+
         if (own.Lagging is not null)
         {
             return MemberState.Lagging;
@@ -361,6 +372,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private static string AdviceFor(MemberHealth member) => member.State switch
     {
         MemberState.Unreachable => $"Start {member.Label}, or replace it",
+        MemberState.Full or MemberState.Lagging when member.Status!.IsLogFull =>
+            $"{member.Label} stores no commands: {member.Status.SnapshotProblem} (docs/operations/troubleshooting.md, Full log)",
         MemberState.Full => $"Delete data, or enlarge the disk of {member.Label}",
         MemberState.Faulted => $"{member.Label} is not serving: {member.Status!.NotServing}",
         MemberState.Lagging when member.Status!.Lagging is { } reason =>
@@ -395,7 +408,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
         if (Leader is not null)
         {
-            return AdviceFor(worst);
+            // A leader with a full log refuses all commands, whatever else is wrong.
+            return AdviceFor(Leader.IsLogFull ? Members.FirstOrDefault(one => one.Status == Leader) ?? worst : worst);
         }
 
         if (CountVoters(static state => state is not (MemberState.Empty or MemberState.Unreachable)) >= Quorum.SizeOf(Voters))

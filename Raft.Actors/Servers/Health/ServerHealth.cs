@@ -138,7 +138,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         HealthRules.FindEffectProblem(replica.Effects, replica.OutboxAge, _settings.Value)
         ?? HealthRules.FindTimerProblem(replica.TimerFailure);
 
-    private string? FindSnapshotProblem(RaftStatus status) => HealthRules.FindSnapshotProblem(
+    private string? FindSnapshotProblem(RaftStatus status) => status.SnapshotProblem ?? HealthRules.FindSnapshotProblem(
         status,
         MeasuredServers.AgeOfSnapshot(group, status.ServerId),
         _settings.Value.Snapshots.ThresholdEntries,

@@ -134,6 +134,8 @@ internal sealed class StatusEndpoints(
             LastLeaderContactMs = Milliseconds(status.LastLeaderContact),
             status.IsQuiescent,
             status.IsDiskFull,
+            status.IsLogFull,
+            status.SnapshotProblem,
             status.CommitIndex,
             status.LastApplied,
             status.DurableIndex,

@@ -12,8 +12,8 @@ namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 /// <summary>
 /// Selects the target of a leadership transfer, and sends it <see cref="TimeoutNow"/> (dissertation 3.10). A transfer happens
 /// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, when the leader has no
-/// usable state, cannot read it or lags while another voter is healthy, and when a healthy voter has a higher priority or is
-/// much faster.
+/// usable state, cannot read it, lags or has a full log while another voter is healthy, and when a healthy voter has a higher
+/// priority or is much faster.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, LeaderState leadership,
@@ -30,7 +30,7 @@ internal sealed class LeadershipTransferInitiator(
 
     /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
     public bool MayTransferSoon =>
-        drain.IsActive || health.StateMachine.QueryDuration > state.Settings.HeartbeatInterval
+        drain.IsActive || health.StateMachine.QueryDuration > state.Settings.HeartbeatInterval || state.IsLogFull
         || followers.Members.Any(IsPreferred) || _slowSince is not null || followers.Members.Any(HasBetterRelease);
 
     /// <summary>Describes this leader if it has been much slower than a healthy voter for a while; otherwise null.</summary>
@@ -288,6 +288,15 @@ internal sealed class LeadershipTransferInitiator(
             return;
         }
 
+        if (SelectTargetIfLogIsFull() is { IsNone: false } withRoom)
+        {
+            effects.Logger.Warning(
+                "{Server} yielded to {Target}, whose log has room: {Reason} (docs/operations/troubleshooting.md, Full log)",
+                state.Name, withRoom, health.Snapshots.FullLogReason);
+            Attempt(withRoom);
+            return;
+        }
+
         // A follower learns of a conflict only when it applies the rows, and reports it with its next heartbeat response.
         var readers = followers.Members.Where(
             follower => HasBetterRelease(follower) && state.Now - follower.HealthySince >= state.Settings.HeartbeatTimeout);
@@ -308,6 +317,16 @@ internal sealed class LeadershipTransferInitiator(
             Attempt(preferred);
         }
     }
+
+    /// <summary>
+    /// Selects a successor for a leader whose log stays full. A full server stores no entries, and is not healthy. The healthy
+    /// followers must therefore be a majority by themselves, or the successor could commit nothing, and would not even serve
+    /// reads.
+    /// </summary>
+    private ServerId SelectTargetIfLogIsFull() =>
+        health.Snapshots.HasLogStayedFull && followers.Members.Count(IsHealthy) >= state.Configuration.QuorumSize
+            ? SelectTargetFrom(followers.Members.Where(IsHealthy))
+            : default;
 
     /// <summary>
     /// Transfers leadership to a voter that has been much faster for a while. Callers that await their commands keep a slow

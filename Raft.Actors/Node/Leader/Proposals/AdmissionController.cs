@@ -1,6 +1,7 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -14,7 +15,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// </summary>
 internal sealed class AdmissionController(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
-    ProposalValidator validator, EvaluationQueue evaluation)
+    ProposalValidator validator, EvaluationQueue evaluation, SnapshotCoordinator snapshots)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -200,7 +201,10 @@ internal sealed class AdmissionController(
     private RaftFailure? FindLackOfRoom(Proposal proposal) =>
         state.IsLogFull ? CreateOverloaded() : validator.GetDiskRejection(proposal);
 
-    private Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now));
+    private Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now))
+    {
+        Reason = snapshots.FullLogReason is { } reason ? $"leader {state.Self} accepts no commands: {reason}" : null,
+    };
 
     /// <summary>A new leader needs a moment to raise the group's version, and a client would not wait for that.</summary>
     private RaftFailure MakeRetryableIfEarly(RaftFailure refusal) =>
@@ -223,7 +227,7 @@ internal sealed class AdmissionController(
     {
         foreach (var (client, waited) in proposals.TakeExpired(state.Now))
         {
-            Refuse(client, new EnqueueTimedOut(waited));
+            Refuse(client, state.IsLogFull ? CreateOverloaded() : new EnqueueTimedOut(waited));
         }
 
         if (proposals.NextDeadline is { } next)
