@@ -26,15 +26,7 @@ internal sealed class LocalHealth(
 
     /// <summary>What this server may do now.</summary>
     public Eligibility Eligibility => new(
-        When(state.Safety.NotServing is not null, Impairments.SafetyBroken)
-        | When(state.HasMissedRecovery, Impairments.MissedRecovery)
-        | When(bootstrapper.PendingReason is not null, Impairments.Bootstrapping)
-        | When(machine.Version.IsUnsupported, Impairments.UnsupportedVersion)
-        | When(machine.StoppedAt is not null, Impairments.StateMachineStopped)
-        | When(integrity.IsIsolated, Impairments.StateIsolated)
-        | When(!machine.HasState && !IsAwaitingRepair, Impairments.AwaitingState)
-        | When(machine.IsBlockedBySkip, Impairments.PendingSkip)
-        | When(machine.ReplayCheck.UncheckedReason is not null, Impairments.UncheckedReplay)
+        ServingEligibility.Impairments
         | When(state.Identity.Build is null || machine.IsOpening || adoption.IsUnfinished, Impairments.StateMachineStarting)
         | When(state.IsJournalStalled, Impairments.JournalStalled)
         | When(integrity.Damage is not null, Impairments.StateDamaged)
@@ -42,11 +34,11 @@ internal sealed class LocalHealth(
         | When(state.Settings.LeaderPriority == 0, Impairments.LowestPriority));
 
     /// <summary>The most serious reason why the server may not serve; null if it may.</summary>
-    public string? NotServingReason => Eligibility is { MayServe: false } eligibility ? Describe(eligibility) : null;
+    public string? NotServingReason => ServingEligibility is { MayServe: false } eligibility ? Describe(eligibility) : null;
 
     /// <summary>Whether the server has nothing to report or to request, so that it can do without heartbeats.</summary>
     public bool MayQuiesce =>
-        Eligibility.MayServe && !snapshots.NeedsLeaderSnapshot && state.Disk.Shortage is null && LagReason is null
+        ServingEligibility.MayServe && !snapshots.NeedsLeaderSnapshot && state.Disk.Shortage is null && LagReason is null
         && release.IsSettled && !state.IsLogFull;
 
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
@@ -100,6 +92,18 @@ internal sealed class LocalHealth(
             return state.Leader.Id.IsNone ? null : release.CheckingReason;
         }
     }
+
+    /// <summary>Only the impairments that prevent serving. Every heartbeat response needs these, and not the others.</summary>
+    private Eligibility ServingEligibility => new(
+        When(state.Safety.NotServing is not null, Impairments.SafetyBroken)
+        | When(state.HasMissedRecovery, Impairments.MissedRecovery)
+        | When(bootstrapper.PendingReason is not null, Impairments.Bootstrapping)
+        | When(machine.Version.IsUnsupported, Impairments.UnsupportedVersion)
+        | When(machine.StoppedAt is not null, Impairments.StateMachineStopped)
+        | When(integrity.IsIsolated, Impairments.StateIsolated)
+        | When(!machine.HasState && !IsAwaitingRepair, Impairments.AwaitingState)
+        | When(machine.IsBlockedBySkip, Impairments.PendingSkip)
+        | When(machine.ReplayCheck.UncheckedReason is not null, Impairments.UncheckedReplay));
 
     /// <summary>Whether the state is out of service, and no snapshot that replaces it has been stored yet.</summary>
     private bool IsAwaitingRepair =>
