@@ -99,6 +99,9 @@ internal sealed record RaftEnvironment(
     /// <summary>Runs the handlers of commands. By default they have no time limit, because a simulation has no threads.</summary>
     public HandlerRunner RunHandlers { get; init; } = HandlerThread.RunInline;
 
+    /// <summary>Whether snapshots are read on threads of their own, which a simulation does not have.</summary>
+    public bool HasThreads { get; init; }
+
     /// <summary>The replica's faults and repairs, as recorded before the node's last restart.</summary>
     public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;
 

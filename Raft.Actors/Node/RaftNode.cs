@@ -173,8 +173,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _eviction.Start();
         if (_state.Settings.Snapshots.IsEnabled)
         {
-            _retainedSnapshots.Start(
-                Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
+            var store = Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin);
+            _retainedSnapshots.Start(store, _environment.HasThreads);
         }
 
         NodeMessageQueue.AttachMetrics(Context, _environment.Metrics, isNode: true);

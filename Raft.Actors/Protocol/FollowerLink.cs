@@ -1,3 +1,5 @@
+using Akka.Event;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>The link from a leader to one follower in one term, shared by the replicator and heartbeat actors.</summary>
@@ -69,4 +71,10 @@ internal sealed record SendState(FollowerLink Link, StateTransferRequest Request
 {
     /// <inheritdoc />
     public long Term => Link.Term;
+
+    /// <summary>Whether this repeats an earlier request only to keep its stream open, because the follower is busy.</summary>
+    public bool IsKeepAlive { get; init; }
 }
+
+/// <summary>Responds to a <see cref="SendState"/> whose stream has ended, or could not begin.</summary>
+internal sealed record StateStreamEnded(long Stream) : IDeadLetterSuppression;

@@ -33,7 +33,11 @@ internal sealed record StateTransferRequest(
 /// </param>
 /// <param name="IsLast">Whether this is the last chunk.</param>
 internal sealed record StateChunk(
-    PeerHeader Header, long Stream, long Offset, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IPeerMessage;
+    PeerHeader Header, long Stream, long Offset, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IPeerMessage
+{
+    /// <summary>Whether the chunk only shows that the stream is open, while the leader may be waiting for a block.</summary>
+    public bool IsKeepAlive => Bytes.IsEmpty && !IsLast;
+}
 
 /// <summary>
 /// Identifies the operator interventions (recoveries and skipped entries) that a state reflects. Each one may roll back

@@ -37,6 +37,10 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private int _loadFailures;
     private int _consecutiveTimeouts;
     private long _stateBytes;
+
+    // The follower's latest request for the on-disk state, and the last stream that the state machine has reported as ended.
+    private StateTransferRequest? _stateRequest;
+    private long? _endedStream;
     private TimeSpan _startedAt;
     private TimeSpan _loggedAt;
 
@@ -78,6 +82,9 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                 break;
             case StateTransferRequest request when _link.IsResponseFromFollower(request.Header):
                 OnStateTransferRequest(request);
+                break;
+            case StateStreamEnded ended:
+                _endedStream = ended.Stream;
                 break;
             case LoadSnapshotResult loaded:
                 OnLoaded(loaded);
@@ -128,6 +135,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                 Finish("the follower rejected it", isUnreadable: false);
                 break;
             default:
+                KeepStreamOpen(response);
                 if (_window.OnResponse(response.Sequence, response.Offset))
                 {
                     ReportProgress();
@@ -148,8 +156,24 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         {
             _consecutiveTimeouts = 0;
             _stateBytes = request.Offset;
+            _stateRequest = request;
             Context.Parent.Tell(new SendState(_link, request, Self));
             ReportProgress();
+
+            // The application's code may block the state machine's actor or the stream's, so neither can send this.
+            if (request.IsRepeated && request.Stream != _endedStream)
+            {
+                _link.Peer.Tell(new StateChunk(_link.Header, request.Stream, request.Offset, default, 0, IsLast: false), Self);
+            }
+        }
+    }
+
+    /// <summary>A follower whose restore is slow requests no chunks meanwhile, but its node still responds to polls.</summary>
+    private void KeepStreamOpen(InstallSnapshotResponse response)
+    {
+        if (_stateRequest is { } request && response.Offset == _snapshot.Content.Bytes)
+        {
+            Context.Parent.Tell(new SendState(_link, request with { IsRepeated = false }, Self) { IsKeepAlive = true });
         }
     }
 

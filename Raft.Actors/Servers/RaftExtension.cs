@@ -87,6 +87,7 @@ public sealed class RaftExtension : IExtension
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
             RunHandlers = HandlerThread.TryRun,
+            HasThreads = true,
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
             RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),

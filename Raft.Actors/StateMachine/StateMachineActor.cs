@@ -541,7 +541,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
         try
         {
-            var view = _state.Machine.TakeSnapshot();
+            var view = _state.TakeView();
             Context.Parent.Tell(new ViewTaken(
                 take.Number, _state.LastApplied, _state.LastAppliedTerm, SessionBlocks.Write(_state.Sessions),
                 _state.Replacement.Write(), view));
@@ -560,13 +560,20 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
     private void OnSendState(SendState send)
     {
         var sender = _senders.Find(send);
-        var isNewStream = sender is null && send.Request.Offset == 0;
+        var isNewStream = sender is null && send.Request.Offset == 0 && !send.IsKeepAlive;
         if (isNewStream && _state.Disk is not null && !_condition.IsUnavailable && _durable.TryReachCommitBoundary())
         {
             sender = _senders.Start(send);
         }
 
-        sender?.Tell(send.Request);
+        if (sender is null)
+        {
+            send.Transfer.Tell(new StateStreamEnded(send.Request.Stream));
+        }
+        else
+        {
+            sender.Tell(send.Request);
+        }
     }
 
     private void OnReadEnded(Exception? failure)

@@ -36,10 +36,10 @@ internal sealed class RetainedSnapshots(NodeState state, NodeEffects effects)
     public SnapshotKeys Keys { get; } = new(SnapshotKeys.PersistenceIdOf(state.Name));
 
     /// <summary>Starts the snapshotter for a snapshot store.</summary>
-    public void Start(IActorRef store)
+    public void Start(IActorRef store, bool hasThreads = false)
     {
         var settings = state.Settings;
-        var props = Props.Create(() => new Snapshotter(settings, store)).On(settings.StateMachineDispatcher);
+        var props = Props.Create(() => new Snapshotter(settings, store, hasThreads)).On(settings.StateMachineDispatcher);
         Store = store;
         Snapshotter = effects.Spawn(props, "snapshots");
     }

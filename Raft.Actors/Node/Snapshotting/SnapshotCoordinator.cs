@@ -40,6 +40,7 @@ internal sealed class SnapshotCoordinator(
     private long _abandonedTrialIndex;
     private TimeSpan? _logFullSince;
     private string? _lastFailure;
+    private bool _wasLastFailureReceived;
 
     /// <summary>The snapshot being taken or received; null if there is none.</summary>
     public PendingSnapshot? Pending { get; private set; }
@@ -49,6 +50,12 @@ internal sealed class SnapshotCoordinator(
 
     /// <summary>Whether the backoff after a failed snapshot is still running.</summary>
     public bool IsBackingOff => _policy.IsBackingOff(state.Now);
+
+    /// <summary>
+    /// Whether that backoff delays the leader's snapshot too. A server whose own snapshots keep failing is always backing off,
+    /// and only the leader's can compact its log.
+    /// </summary>
+    public bool IsBackingOffFromReceiving => _wasLastFailureReceived && IsBackingOff;
 
     /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
     public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !integrity.DefersRepair;
@@ -471,6 +478,7 @@ internal sealed class SnapshotCoordinator(
         effects.Logger.Warning(
             "{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
         _lastFailure = reason;
+        _wasLastFailureReceived = pending.IsReceived;
         ClearFailed(pending);
         _policy.OnSnapshotFailed(state.Now);
         RespondToWaiting(new SnapshotNotTaken(reason));

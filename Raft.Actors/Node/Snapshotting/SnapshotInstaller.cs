@@ -34,6 +34,9 @@ internal sealed class SnapshotInstaller(
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
     private (InstallSnapshot Chunk, IActorRef Sender, TimeSpan At) _latest;
 
+    // The number of the latest checkpoint for which the state machine was told to fetch the leader's state.
+    private long _fetchNumber;
+
     /// <summary>Handles a later step of an installation. Returns false if the message is for none.</summary>
     public bool Handle(object message)
     {
@@ -73,7 +76,7 @@ internal sealed class SnapshotInstaller(
         {
             Receive(receiving, install);
         }
-        else if (snapshots.Pending is { IsStored: true } || snapshots.IsBackingOff)
+        else if (snapshots.Pending is { IsStored: true } || snapshots.IsBackingOffFromReceiving)
         {
             // A stored snapshot is still being recorded in the journal, or the store has just failed. The leader will resend
             // the chunk.
@@ -204,7 +207,11 @@ internal sealed class SnapshotInstaller(
     private void Receive(PendingSnapshot receiving, InstallSnapshot install)
     {
         _latest = (install, effects.Sender, state.Now);
-        if (!receiving.IsStored)
+        if (receiving.Number == _fetchNumber)
+        {
+            Respond(effects.Sender, install, InstallStatus.Receiving, install.Content.Bytes);
+        }
+        else if (!receiving.IsStored)
         {
             effects.Tell(retained.Snapshotter, new ReceiveChunk(receiving.Number, install, effects.Sender));
         }
@@ -250,6 +257,7 @@ internal sealed class SnapshotInstaller(
         integrity.MarkAsCopy();
         if (Checkpoint.Is(snapshot.Content))
         {
+            _fetchNumber = snapshot.Number;
             effects.TellStateMachine(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Chunk.Header.From), _latest.Sender));
         }
         else

@@ -352,7 +352,7 @@ internal sealed class EntryApplier(
             // The restore was accepted by a leader with in-memory state. On-disk state does not persist the earlier steps of
             // a restore, so a server with on-disk state would diverge.
             response = state.Disk is null
-                ? state.Replacement.Complete(entry, state.Machine.BeginRestore)
+                ? state.Replacement.Complete(entry, state.BeginRestore)
                 : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
             if (response is SnapshotRestored restored && restored.Index == entry.Index)
             {
@@ -427,7 +427,7 @@ internal sealed class EntryApplier(
         { Kind: EntryKind.EraseResults } => state.Sessions.Decide(entry),
         { Kind: EntryKind.BeginRestore or EntryKind.RestoreBlock } =>
             SessionVerdict.Reply(
-                state.Replacement.ApplyStep(entry, state.Sessions.Time, state.Disk is null ? state.Machine.BeginRestore : null)),
+                state.Replacement.ApplyStep(entry, state.Sessions.Time, state.Disk is null ? state.BeginRestore : null)),
         _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),
     };
 

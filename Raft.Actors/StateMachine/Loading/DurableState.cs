@@ -22,6 +22,8 @@ internal sealed class DurableState(
 
     public bool IsReleasingSpace { get; private set; }
 
+    private bool IsInUse => !replica.Workers.AreIdle || senders.IsSending || readers.IsReading;
+
     public void OpenIfDurable()
     {
         if (state.Machine is not IDurableStateMachine disk)
@@ -234,6 +236,29 @@ internal sealed class DurableState(
     }
 
     /// <summary>
+    /// Returns to the last commit if a restore may have left changes, which the next commit would store under the old bookmark.
+    /// While other threads use the state, only a restart of the node can do that.
+    /// </summary>
+    public void ReopenIfRestoreFailed()
+    {
+        if (state.RestoreFailure is not { } failure || condition.MustQuarantine)
+        {
+            return;
+        }
+
+        if (IsInUse)
+        {
+            throw new InvalidOperationException(
+                $"{replica.Settings.PersistenceId} must reopen its on-disk state after a failed restore: {failure.Message}",
+                failure);
+        }
+
+        state.CloseDisk();
+        state.RecreateMachine();
+        OpenIfDurable();
+    }
+
+    /// <summary>
     /// Ensures that the on-disk state has no uncommitted changes, so that it can be sent or replaced. After a fault, the
     /// state is reopened in a new state machine, which still applies nothing but can send its state to a follower or receive
     /// the leader's. A damaged or outvoted state is quarantined and replaced by an empty one.
@@ -249,7 +274,7 @@ internal sealed class DurableState(
             return true;
         }
 
-        if (!replica.Workers.AreIdle || senders.IsSending || readers.IsReading)
+        if (IsInUse)
         {
             return false;
         }

@@ -83,7 +83,7 @@ internal sealed class RestorePreparation(
 
     public void ContinuePreparing()
     {
-        if (CanPrepare && state.Replacement.Prepare(_preparing!.Value, state.Machine.BeginRestore))
+        if (CanPrepare && state.Replacement.Prepare(_preparing!.Value, state.BeginRestore))
         {
             replica.Self.Tell(ReplicaTick.Prepare);
         }
@@ -103,7 +103,7 @@ internal sealed class RestorePreparation(
                     : new RestoreRefused(StateReplacement.DurableStateUnsupported, RaftOutcome.Unknown);
             replica.Node.Tell(new ReplacementChecked(check.RestoreId, failure, IsValidated: false));
         }
-        else if (state.Replacement.Prepare(check.RestoreId, state.Machine.BeginRestore))
+        else if (state.Replacement.Prepare(check.RestoreId, state.BeginRestore))
         {
             replica.Self.Tell(check);
         }

@@ -15,6 +15,9 @@ internal sealed class StateFetcher(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, TimedCommands timedCommands,
     DurableState durable)
 {
+    // The leader may need minutes for one block, for example to copy a database. It may also hang, which a new attempt can cure.
+    // So the wait for a block is limited, and each attempt that reaches the limit doubles it.
+    private TimeSpan _blockTimeout = 6 * replica.Settings.Replication.SnapshotIdleTimeout;
     private Fetch? _fetch;
 
     public void OnReachCheckpoint(ReachCheckpoint request, bool isLoading)
@@ -49,7 +52,7 @@ internal sealed class StateFetcher(
             return;
         }
 
-        var mark = condition.InvalidReason is null ? state.Disk.Mark().ToArray() : [];
+        var mark = condition.InvalidReason is null ? ReadMark(state.Disk) : [];
         if (mark.Length > StateTransferRequest.MaxMarkBytes)
         {
             var reason =
@@ -66,6 +69,21 @@ internal sealed class StateFetcher(
         RequestChunks(_fetch);
     }
 
+    private byte[] ReadMark(IDurableStateMachine disk)
+    {
+        try
+        {
+            return disk.Mark().ToArray();
+        }
+        catch (Exception exception) when (exception is not StateDamagedException)
+        {
+            replica.Log.Warning(
+                exception, "{Server} failed to describe its state, and requests the leader's full state",
+                replica.Settings.PersistenceId);
+            return [];
+        }
+    }
+
     /// <summary>
     /// Starts restoring the state that the leader offers. Throws if that state belongs to another group, is too old, or has
     /// an unsupported version.
@@ -74,7 +92,7 @@ internal sealed class StateFetcher(
     {
         var needed = Math.Max(checkpoint.Index, state.Reported.Index);
         var problem = FindProblem(offered, needed);
-        return problem is null ? state.Machine.BeginRestore() : throw new InvalidDataException($"the leader's state {problem}");
+        return problem is null ? state.BeginRestore() : throw new InvalidDataException($"the leader's state {problem}");
     }
 
     private string? FindProblem(Bookmark offered, long needed)
@@ -109,20 +127,42 @@ internal sealed class StateFetcher(
     public void OnFetchTimeout()
     {
         var fetch = _fetch!;
-        fetch.IdleTime += replica.Settings.Replication.ResponseTimeout;
-        if (fetch.IdleTime < replica.Settings.Replication.SnapshotIdleTimeout)
-        {
-            RequestChunks(fetch);
-        }
-        else
+        var settings = replica.Settings.Replication;
+        fetch.IdleTime += settings.ResponseTimeout;
+        fetch.SilentTime += settings.ResponseTimeout;
+        if (fetch.SilentTime >= settings.SnapshotIdleTimeout)
         {
             FailFetch($"the leader has sent no state data for {fetch.IdleTime}; check the leader's log for the cause");
+            return;
         }
+
+        if (fetch.IdleTime >= _blockTimeout)
+        {
+            _blockTimeout *= 2;
+            FailFetch(
+                $"the leader's snapshot has produced no block for {fetch.IdleTime}; the next attempt waits for {_blockTimeout}");
+            return;
+        }
+
+        if (fetch.IdleTime == settings.SnapshotIdleTimeout)
+        {
+            replica.Log.Warning(
+                "{Server} has waited {Time} for the next block of the leader's snapshot, and keeps waiting",
+                replica.Settings.PersistenceId, fetch.IdleTime);
+        }
+
+        RequestChunks(fetch);
     }
 
     public void OnStateChunk(StateChunk chunk)
     {
         if (_fetch is not { } fetch || chunk.Stream != fetch.Wanted.Stream)
+        {
+            return;
+        }
+
+        fetch.SilentTime = TimeSpan.Zero;
+        if (chunk.IsKeepAlive)
         {
             return;
         }
@@ -144,7 +184,7 @@ internal sealed class StateFetcher(
         }
         catch (Exception exception) when (exception is not StateDamagedException)
         {
-            // Accept also runs the application's restore code. After any exception the state is unchanged.
+            // Accept also runs the application's restore code. Ending the fetch rolls that back.
             FailFetch(exception.Message);
             return;
         }
@@ -190,6 +230,7 @@ internal sealed class StateFetcher(
             condition.SetFetching(false);
             replica.Timers.Cancel(ReplicaTick.FetchTimeout);
             fetch.State.Dispose();
+            durable.ReopenIfRestoreFailed();
             timedCommands.Schedule();
             replica.Control.ApplyDeferred();
         }
@@ -202,5 +243,8 @@ internal sealed class StateFetcher(
     {
         /// <summary>The time since the stream last made progress.</summary>
         public TimeSpan IdleTime { get; set; }
+
+        /// <summary>The time since the leader last showed that the stream is open.</summary>
+        public TimeSpan SilentTime { get; set; }
     }
 }

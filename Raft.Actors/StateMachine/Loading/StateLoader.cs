@@ -30,6 +30,7 @@ internal sealed class StateLoader(
         _load?.End();
         _load = null;
         condition.BeginWaiting();
+        durable.ReopenIfRestoreFailed();
         checks.StopHashing();
         state.Replacement.DiscardPrepared();
         if (request.Snapshot.Index < condition.Isolation?.Index)
@@ -200,6 +201,7 @@ internal sealed class StateLoader(
     private void FailLoad(StoredSnapshot snapshot, string reason)
     {
         EndLoad();
+        durable.ReopenIfRestoreFailed();
         preloader.Cancel();
         foreach (var pending in _deferred.SelectMany(static committed => committed.Replies))
         {

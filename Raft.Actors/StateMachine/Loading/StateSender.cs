@@ -12,6 +12,10 @@ namespace Raft.Actors.StateMachine.Loading;
 /// <param name="settings">This server's settings.</param>
 internal sealed class StateSender(SendState firstRequest, OutgoingState state, RaftSettings settings) : UntypedActor
 {
+    private TimeSpan? _sentAt;
+
+    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+
     protected override void PreStart()
     {
         Context.Watch(firstRequest.Transfer);
@@ -22,6 +26,9 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
     {
         switch (message)
         {
+            case StateTransferRequest { IsRepeated: true } when Now - _sentAt < settings.Replication.ResponseTimeout / 2:
+                // It was sent before those chunks. Many pile up behind a slow block, and each would resend the whole window.
+                break;
             case StateTransferRequest request:
                 Send(request);
                 break;
@@ -43,6 +50,7 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
             foreach (var chunk in state.ChunksFor(request))
             {
                 firstRequest.Link.Peer.Tell(chunk, firstRequest.Transfer);
+                _sentAt = Now;
             }
         }
         catch (Exception exception)

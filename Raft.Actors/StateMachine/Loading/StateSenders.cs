@@ -24,7 +24,7 @@ internal sealed class StateSenders(ReplicaContext replica, AppliedState state)
         try
         {
             var canSendChanges = !wanted.Mark.IsEmpty && wanted.Lineage == state.Lineage;
-            view = canSendChanges ? state.Disk!.TakeChanges(wanted.Mark) : state.Disk!.TakeSnapshot();
+            view = canSendChanges ? replica.Guard.Wrap(state.Disk!.TakeChanges(wanted.Mark)) : state.TakeView();
         }
         catch (StateDamagedException damage)
         {

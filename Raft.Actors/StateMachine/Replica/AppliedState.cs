@@ -15,10 +15,13 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     private long _loads;
     private TimeSpan _applyTime;
 
-    public IStateMachine Machine { get; private set; } = replica.Factory();
+    public IStateMachine Machine { get; private set; } = CreateMachine(replica);
 
     /// <summary>The state machine, if it keeps its state on disk.</summary>
     public IDurableStateMachine? Disk { get; private set; }
+
+    /// <summary>The exception after which the on-disk state may hold part of a restore; null if there is none.</summary>
+    public Exception? RestoreFailure { get; private set; }
 
     public SessionTable Sessions { get; private set; } = new(replica.Codec);
 
@@ -121,9 +124,10 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     {
         Disk!.Dispose();
         Disk = null;
+        RestoreFailure = null;
     }
 
-    public void RecreateMachine() => Machine = replica.Factory();
+    public void RecreateMachine() => Machine = CreateMachine(replica);
 
     /// <summary>
     /// Schedules a commit of the on-disk state. One delayed commit covers many commands, because most of its cost is
@@ -159,9 +163,24 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public bool CanExport(ReadOnlyMemory<byte> selection) => selection.IsEmpty ? Disk is null : Machine is IBackupSource;
 
-    public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection) => selection.IsEmpty
+    public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection = default) => replica.Guard.Wrap(selection.IsEmpty
         ? Machine.TakeSnapshot()
-        : ((IBackupSource)Machine).TakeBackup(selection, LastApplied, Sessions.Time);
+        : ((IBackupSource)Machine).TakeBackup(selection, LastApplied, Sessions.Time));
+
+    public IStateMachineRestore BeginRestore()
+    {
+        RestoreFailure = null;
+        try
+        {
+            return replica.Guard.Wrap(Machine.BeginRestore(), OnRestoreFailed);
+        }
+        catch (Exception failure)
+        {
+            // There is no restore to dispose, so nothing rolls back what the call has changed.
+            OnRestoreFailed(failure);
+            throw;
+        }
+    }
 
     public void ReportApplied(long index, long term)
     {
@@ -215,4 +234,14 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     }
 
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
+
+    private static IStateMachine CreateMachine(ReplicaContext replica)
+    {
+        var machine = replica.Factory();
+        (machine as IGuardedStateMachine)?.Guard = replica.Guard;
+        return machine;
+    }
+
+    // A state in memory is restored beside the current one, and is not used again until a later restore succeeds.
+    private void OnRestoreFailed(Exception failure) => RestoreFailure = Disk is null ? null : failure;
 }

@@ -50,6 +50,9 @@ internal sealed record ReplicaContext : ReplicaEnvironment
         Workers = new DiskWorkers(actor);
         Decoder = new PayloadDecoder(Codec, (int)Math.Min(Settings.Admission.MaxResponseBytes, MaxEntryBytes));
         Random = new Random(Snapshots.Seed);
+        var log = Log;
+        Guard = new SnapshotGuard(failure => log.Warning(
+            failure, "{Server} failed to dispose a snapshot or a restore of its state machine", Settings.PersistenceId));
     }
 
     public BusyMarker Busy => Shared.Busy;
@@ -71,6 +74,8 @@ internal sealed record ReplicaContext : ReplicaEnvironment
     public PayloadDecoder Decoder { get; }
 
     public Random Random { get; }
+
+    public SnapshotGuard Guard { get; }
 
     public IActorRef Self => Actor.Self;
 

@@ -87,6 +87,77 @@ internal sealed class LocalSnapshotInput : SnapshotInput
 }
 
 /// <summary>
+/// Reads a local snapshot on threads of its own. .NET cannot stop a thread, so application code that hangs keeps one, while the
+/// snapshotter remains free to receive the leader's snapshot, and to stop.
+/// </summary>
+/// <param name="input">The snapshot, which only one thread uses at a time.</param>
+/// <param name="onReady">Called on any thread when <see cref="Next"/> has a result.</param>
+internal sealed class BackgroundSnapshotInput(LocalSnapshotInput input, Action onReady) : SnapshotInput(input.Number, 0)
+{
+    private Task<SnapshotChunk?>? _reading;
+    private bool _isAtEnd;
+    private bool _isDisposed;
+
+    public override bool IsAtEnd => _isAtEnd;
+
+    public override SnapshotChunk? Next()
+    {
+        if (_reading is null && !_isAtEnd)
+        {
+            _reading = Task.Factory.StartNew(Read, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            _reading.ContinueWith(_ => onReady(), default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        }
+
+        if (_reading is not { IsCompleted: true } read)
+        {
+            return null;
+        }
+
+        var chunk = read.GetAwaiter().GetResult();
+        _reading = null;
+        _isAtEnd = input.IsAtEnd;
+        return chunk;
+    }
+
+    public override StoredSnapshot Describe() => input.Describe();
+
+    public override void Dispose()
+    {
+        var idle = _reading ?? Task.CompletedTask;
+        idle.ContinueWith(_ => DisposeOnce(), default, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
+        base.Dispose();
+    }
+
+    // The view is closed before the snapshot ends, because a state machine may not expect two open ones.
+    private SnapshotChunk? Read()
+    {
+        var hasMore = false;
+        try
+        {
+            var chunk = input.Next();
+            hasMore = !input.IsAtEnd;
+            return chunk;
+        }
+        finally
+        {
+            if (!hasMore)
+            {
+                DisposeOnce();
+            }
+        }
+    }
+
+    private void DisposeOnce()
+    {
+        if (!_isDisposed)
+        {
+            _isDisposed = true;
+            input.Dispose();
+        }
+    }
+}
+
+/// <summary>
 /// Receives a snapshot from the leader. A message is acknowledged only once its bytes fit into the current chunk, so a slow
 /// store applies backpressure to the leader. Memory use is bounded by a few chunks plus the leader's send window.
 /// </summary>

@@ -19,14 +19,16 @@ internal sealed class Snapshotter : UntypedActor
     private readonly IActorRef _store;
     private readonly SnapshotKeys _keys;
     private readonly SnapshotSweep _sweep;
+    private readonly bool _hasThreads;
     private SnapshotInput? _input;
     private int _inFlight;
     private int _storedChunks;
     private int _highestStoredChunk;
     private (long Number, IActorRef Reader)? _readBack;
 
-    public Snapshotter(RaftSettings settings, IActorRef store)
+    public Snapshotter(RaftSettings settings, IActorRef store, bool hasThreads)
     {
+        _hasThreads = hasThreads;
         _settings = settings;
         _store = store;
         _keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf(settings.PersistenceId));
@@ -38,7 +40,10 @@ internal sealed class Snapshotter : UntypedActor
         switch (message)
         {
             case WriteSnapshot write:
-                Begin(new LocalSnapshotInput(write, _settings.Snapshots.ChunkBytes));
+                Begin(CreateInput(write));
+                break;
+            case ChunkReady:
+                Pump();
                 break;
             case BeginReceive begin:
                 var received = new ReceivedSnapshotInput(
@@ -122,6 +127,15 @@ internal sealed class Snapshotter : UntypedActor
         {
             Context.Parent.Tell(new ChunksStored(snapshot, _storedChunks));
         }
+    }
+
+    private SnapshotInput CreateInput(WriteSnapshot write)
+    {
+        var input = new LocalSnapshotInput(write, _settings.Snapshots.ChunkBytes);
+        var self = Self;
+        return _hasThreads && write.View.View is not null
+            ? new BackgroundSnapshotInput(input, () => self.Tell(new ChunkReady(), ActorRefs.NoSender))
+            : input;
     }
 
     private void Begin(SnapshotInput input)
@@ -216,4 +230,6 @@ internal sealed class Snapshotter : UntypedActor
         Context.Parent.Tell(new SnapshotFailed(_input!.Number, reason));
         Reset();
     }
+
+    private sealed record ChunkReady : IDeadLetterSuppression;
 }

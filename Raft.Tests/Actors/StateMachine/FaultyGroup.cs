@@ -16,10 +16,12 @@ internal sealed class FaultyGroup
 
     private readonly SimulatedWorld _world = new(1, new Trace(false), []);
     private readonly SimulatedGroup _group;
+    private readonly bool _isCanonical;
     private readonly Dictionary<(SimulatedServer Server, string Point), Action> _faults = [];
 
-    public FaultyGroup(bool isDurable)
+    public FaultyGroup(bool isDurable, bool isCanonical = true)
     {
+        _isCanonical = isCanonical;
         var snapshots = new SnapshotSettings
         {
             TrailingEntries = 0,
@@ -54,6 +56,9 @@ internal sealed class FaultyGroup
     public List<SimulatedServer> Followers => _group.Servers.FindAll(server => server != Leader);
 
     public TimeSpan Now => _world.Elapsed;
+
+    /// <summary>The number of further blocks in each snapshot, so that it exceeds the leader's send window.</summary>
+    public int PaddingBlocks { get; init; }
 
     public int Failures { get; private set; }
 
@@ -104,7 +109,12 @@ internal sealed class FaultyGroup
         public IStateMachineSnapshot TakeSnapshot()
         {
             Pass("take");
-            return group._faults.ContainsKey((server, "null")) ? null! : new View(this, group, Count);
+            if (group._faults.ContainsKey((server, "null")))
+            {
+                return null!;
+            }
+
+            return group._isCanonical ? new CanonicalView(this, group, Count) : new View(this, group, Count);
         }
 
         public virtual IStateMachineRestore BeginRestore()
@@ -151,7 +161,10 @@ internal sealed class FaultyGroup
         }
     }
 
-    private sealed class View : ICanonicalSnapshot
+    private sealed class CanonicalView(InMemory machine, FaultyGroup group, long count)
+        : View(machine, group, count), ICanonicalSnapshot;
+
+    private class View : IStateMachineSnapshot
     {
         private readonly InMemory _machine;
         private readonly FaultyGroup _group;
@@ -168,7 +181,8 @@ internal sealed class FaultyGroup
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
             _machine.Pass("blocks");
-            return [BitConverter.GetBytes(_count)];
+            var padding = Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[64 * 1024], _group.PaddingBlocks);
+            return padding.Append(BitConverter.GetBytes(_count));
         }
 
         public void Dispose()

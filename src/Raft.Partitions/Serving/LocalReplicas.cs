@@ -114,6 +114,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 ArePeersAuthenticated = _arePeersAuthenticated,
                 HasGauges = true,
                 RunHandlers = HandlerThread.TryRun,
+                HasThreads = true,
                 Files = _directories.FilesOf(partition),
                 RestoreResources = RestoreResources.In(_directories.DirectoryOf(partition)),
                 MeasureDisk = _directories.Disk.Read,

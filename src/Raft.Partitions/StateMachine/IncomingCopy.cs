@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.ExceptionServices;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Partitions.Messages;
 
@@ -10,10 +11,11 @@ namespace Raft.Partitions.StateMachine;
 /// because a restore in progress has no snapshot. Each replica restores the slots from them as they arrive, so that
 /// concluding the move takes no time.
 /// </summary>
-internal sealed class IncomingCopy(SlotCopyId id, Func<IStateMachine> factory, string? directory) : IDisposable
+internal sealed class IncomingCopy(SlotCopyId id, Func<IStateMachine> factory, SnapshotGuard guard, string? directory)
+    : IDisposable
 {
     private readonly Spool _bytes = new(directory);
-    private SlotSnapshot.Reader? _reader = new(factory);
+    private SlotSnapshot.Reader? _reader = new(factory, guard);
     private byte[] _block = [];
     private long _restoredBytes;
     private Slot?[]? _slots;

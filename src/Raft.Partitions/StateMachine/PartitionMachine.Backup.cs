@@ -28,7 +28,7 @@ internal sealed partial class PartitionMachine : IBackupSource
             {
                 var slot = _slots[number]!;
                 var clock = new SlotClock(index + slot.IndexOffset, logTime + slot.TimeOffset);
-                backup.Views.Add((number, clock, (slot.Machine ?? _blank).TakeSnapshot()));
+                backup.Views.Add((number, clock, Guard.Wrap((slot.Machine ?? _blank).TakeSnapshot())));
             }
 
             return backup.Views.TrueForAll(static slot => slot.View is ICanonicalSnapshot)
@@ -164,7 +164,7 @@ internal sealed partial class PartitionMachine : IBackupSource
             {
                 _replaced.Add((number, machine._slots[number]?.Machine));
                 var target = machine._slots[number]?.Machine ?? machine._factory();
-                _images.Add((number, clock, target, target.BeginRestore()));
+                _images.Add((number, clock, target, machine.Guard.Wrap(target.BeginRestore())));
             }
         }
 

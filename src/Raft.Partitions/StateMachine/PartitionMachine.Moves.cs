@@ -65,11 +65,11 @@ internal sealed partial class PartitionMachine
     private IStateMachineSnapshot SnapshotOf(Frozen frozen)
     {
         var frozenSlots = frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime)));
-        var slots = new SlotSnapshot(frozenSlots);
+        var slots = new SlotSnapshot(frozenSlots, Guard);
         return slots.IsCanonical ? new BlockSnapshot([], slots).AsCanonical(() => slots.Format, slots.CanonicalBlocks) : slots;
     }
 
-    private IncomingCopy CreateIncoming(SlotCopyId id) => new(id, _factory, SpoolDirectory);
+    private IncomingCopy CreateIncoming(SlotCopyId id) => new(id, _factory, Guard, SpoolDirectory);
 
     private StepResult InstallChunk(InstallSlotChunk install, int version)
     {

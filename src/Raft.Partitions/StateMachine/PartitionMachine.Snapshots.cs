@@ -10,7 +10,7 @@ internal sealed partial class PartitionMachine
     public IStateMachineSnapshot TakeSnapshot()
     {
         var header = new Header(_isOpen, _members, _lastConcludedMove, _frozen, _incoming?.Id, _incoming?.Length ?? 0);
-        var slots = new SlotSnapshot(Numbered(_slots), _blank);
+        var slots = new SlotSnapshot(Numbered(_slots), Guard, _blank);
         var incoming = _incoming?.TakeSnapshot() ?? new BlockSnapshot([]);
         var snapshot = new BlockSnapshot([PartitionJson.Write(header)], incoming, slots);
 
@@ -29,7 +29,7 @@ internal sealed partial class PartitionMachine
 
     private sealed class Restore(PartitionMachine machine) : IStateMachineRestore
     {
-        private readonly SlotSnapshot.Reader _slots = new(machine._factory);
+        private readonly SlotSnapshot.Reader _slots = new(machine._factory, machine.Guard);
         private Header? _header;
         private IncomingCopy? _incoming;
 

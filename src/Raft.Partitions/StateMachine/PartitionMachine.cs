@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.StateMachine;
@@ -9,7 +10,8 @@ namespace Raft.Partitions.StateMachine;
 /// </summary>
 internal sealed partial class PartitionMachine
     : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITypedSource, IRestoreObserver, IStateMachineWrapper,
-        IDiskReserveRule, IQuotaReporter, IOperatorRule, ICommandFilter, IQueryEnvelope, IRevisionSource, IStagingStateMachine
+        IDiskReserveRule, IQuotaReporter, IOperatorRule, ICommandFilter, IQueryEnvelope, IRevisionSource, IStagingStateMachine,
+        IGuardedStateMachine
 {
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
@@ -43,6 +45,8 @@ internal sealed partial class PartitionMachine
         var rotation = new SlotRotation(() => _slots, Serves);
         Timers = ITimerQueue.Of(_blank) is null ? null : new SlotTimers(rotation);
     }
+
+    public SnapshotGuard Guard { get; set; } = SnapshotGuard.None;
 
     /// <summary>
     /// The slots' change feeds, if the slots' state machines are created with them; null if the group cannot be watched.

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.StateMachine;
@@ -15,8 +16,9 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
 
     /// <summary>Takes a snapshot of each slot that has state.</summary>
     /// <param name="slots">The slots, in ascending order.</param>
+    /// <param name="guard">Wraps their snapshots.</param>
     /// <param name="blank">An empty state machine, which determines <see cref="Format"/> if no slot has state.</param>
-    public SlotSnapshot(IEnumerable<(int Number, Slot Slot)> slots, IStateMachine? blank = null)
+    public SlotSnapshot(IEnumerable<(int Number, Slot Slot)> slots, SnapshotGuard guard, IStateMachine? blank = null)
     {
         try
         {
@@ -29,11 +31,11 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
                 else
                 {
                     var filled = new Filled(number, slot.IndexOffset, slot.TimeOffset, slot.LastIndex);
-                    _views.Add((filled, slot.Machine.TakeSnapshot()));
+                    _views.Add((filled, guard.Wrap(slot.Machine.TakeSnapshot())));
                 }
             }
 
-            _blankView = _views.Count == 0 ? blank?.TakeSnapshot() : null;
+            _blankView = _views.Count == 0 && blank is not null ? guard.Wrap(blank.TakeSnapshot()) : null;
         }
         catch
         {
@@ -98,7 +100,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
     }
 
     /// <summary>Restores the blocks of a slot snapshot into new state machines.</summary>
-    internal sealed class Reader(Func<IStateMachine> factory) : IDisposable
+    internal sealed class Reader(Func<IStateMachine> factory, SnapshotGuard guard) : IDisposable
     {
         private readonly Dictionary<int, IStateMachineRestore> _restores = [];
         private Slot?[]? _slots;
@@ -159,7 +161,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
             {
                 var machine = factory();
                 slots[filled.Number] = new Slot(machine, filled.IndexOffset, filled.TimeOffset) { LastIndex = filled.LastIndex };
-                _restores.Add(filled.Number, machine.BeginRestore());
+                _restores.Add(filled.Number, guard.Wrap(machine.BeginRestore()));
             }
 
             return slots;

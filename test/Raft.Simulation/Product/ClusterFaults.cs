@@ -209,6 +209,24 @@ internal static class ClusterFaults
         await cluster.UntilAsync(() => replica.DamagedAt is null, RepairTime);
     }
 
+    /// <summary>Makes the snapshot callbacks of a server throw for a while, often after it has fallen behind.</summary>
+    public static async Task FailCallbacksAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        var replicas = run.Cluster.Services.OfType<LedgerService>().SelectMany(static service => service.DataGroups)
+            .Select(group => group[server]).ToList();
+        if (replicas.Count == 0)
+        {
+            return;
+        }
+
+        run.Begin($"{server}");
+        replicas.ForEach(static replica => replica.HasFailingCallbacks = true);
+        await IsolateAsync(run, run.Cluster.Services, server, share: run.Random.Pick(0, 1));
+        await run.WaitAsync();
+        replicas.ForEach(static replica => replica.HasFailingCallbacks = false);
+    }
+
     public static async Task DivergeAsync(StepRun run)
     {
         var cluster = run.Cluster;

@@ -77,13 +77,15 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
             replica.DivergedViewAt = service.Cluster.Now;
         }
 
+        replica?.MayFailCallback();
+
         // The padding differs between replicas, so that chunks of their snapshots cannot be combined.
         var view = new View(State, State.Revision == 0 ? 0 : random.Next(200), service.Encoding, replica, this);
         OpenViews.Add(view);
         return view;
     }
 
-    public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
+    public virtual IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
     {
         replica?.MayHitDamage(0.3);
         var state = stream.ReadByte() == service.Encoding
@@ -122,6 +124,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
             replica?.MayHitDamage(1);
+            replica?.MayFailCallback();
             if (replica?.Group.Service is LedgerService ledger && ledger.IsUnstorable(replica))
             {
                 throw new NotSupportedException("a member has no serializer");
@@ -133,7 +136,11 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         // Like a stored hash, this finds no damage.
         public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => [Bytes];
 
-        public void Dispose() => owner.OpenViews.Remove(this);
+        public void Dispose()
+        {
+            owner.OpenViews.Remove(this);
+            replica?.MayFailCallback();
+        }
     }
 }
 
@@ -145,6 +152,7 @@ internal sealed class DurableLedger(LedgerService service, Replica replica, Seed
     : Ledger(service, replica, random), IDurableStateMachine
 {
     private readonly Replica _replica = replica;
+    private bool _isHalfRestored;
 
     public ReadOnlyMemory<byte> Open(string directory)
     {
@@ -153,7 +161,27 @@ internal sealed class DurableLedger(LedgerService service, Replica replica, Seed
         return commit?.Bookmark ?? default;
     }
 
-    public void Commit(ReadOnlyMemory<byte> bookmark) => _replica.Commit(bookmark, State);
+    // Like a database, it clears the state in the open transaction, and only the returned restore would roll that back.
+    public override IStateMachineRestore BeginRestore()
+    {
+        RequireIntact();
+        _isHalfRestored = true;
+        _replica.MayFailCallback();
+        _isHalfRestored = false;
+        return base.BeginRestore();
+    }
+
+    public ReadOnlyMemory<byte> Mark()
+    {
+        _replica.MayFailCallback();
+        return default;
+    }
+
+    public void Commit(ReadOnlyMemory<byte> bookmark)
+    {
+        RequireIntact();
+        _replica.Commit(bookmark, State);
+    }
 
     public void Sync() => _replica.Sync();
 
@@ -164,5 +192,13 @@ internal sealed class DurableLedger(LedgerService service, Replica replica, Seed
     public void Dispose()
     {
         // The simulated disk has no handles.
+    }
+
+    private void RequireIntact()
+    {
+        if (_isHalfRestored)
+        {
+            _replica.Cluster.Report($"a state was used after a restore had failed to begin; {_replica.Group.Name} {_replica.Id}");
+        }
     }
 }

@@ -39,6 +39,9 @@ internal sealed class Replica
     /// <summary>Whether the damage is a missing bookmark, which the state machine does not notice.</summary>
     public bool LacksBookmark { get; set; }
 
+    /// <summary>Whether the callbacks of its snapshots and restores sometimes throw.</summary>
+    public bool HasFailingCallbacks { get; set; }
+
     /// <summary>Whether a row of a typed state in memory may have a flipped bit.</summary>
     public bool HasDamagedRow { get; set; }
 
@@ -83,6 +86,15 @@ internal sealed class Replica
         if (DamagedAt is not null && !LacksBookmark && _random.Chance(rate))
         {
             throw new StateDamagedException("a simulated checksum mismatch");
+        }
+    }
+
+    public void MayFailCallback()
+    {
+        if (HasFailingCallbacks && _random.Chance(0.3))
+        {
+            Cluster.Coverage.Add("snapshot callback failed");
+            throw new SimulatedFaultException("a simulated failure of a snapshot's callback");
         }
     }
 

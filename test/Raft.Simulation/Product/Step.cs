@@ -28,6 +28,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("lost disk", IsFault: true, ClusterFaults.LoseDiskAsync),
         new("damage", IsFault: true, ClusterFaults.DamageAsync),
         new("lost bookmark", IsFault: true, ClusterFaults.LoseBookmarkAsync),
+        new("failing callbacks", IsFault: true, ClusterFaults.FailCallbacksAsync),
         new("divergence", IsFault: true, ClusterFaults.DivergeAsync),
         new("damaged row", IsFault: true, TypedSteps.DamageRowAsync),
         new("burst", IsFault: true, TypedSteps.SendBurstAsync),
