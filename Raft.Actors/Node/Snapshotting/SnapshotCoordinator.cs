@@ -448,8 +448,9 @@ internal sealed class SnapshotCoordinator(
 
         void OnCompleted()
         {
+            // The leader's snapshot makes room, but this server's own will probably fail again.
+            _lastFailure = Pending is { IsReceived: true } && !_wasLastFailureReceived ? _lastFailure : null;
             Pending = null;
-            _lastFailure = null;
             retained.Replace(snapshots);
             _policy.OnSnapshotTaken(snapshot.Index, CommittedBytesAfter(snapshot.Index), state.Now);
             whenDurable(snapshot);
