@@ -22,6 +22,8 @@ internal sealed class DurableState(
 
     public bool IsReleasingSpace { get; private set; }
 
+    private bool IsInUse => !replica.Workers.AreIdle || senders.IsSending || readers.IsReading;
+
     public void OpenIfDurable()
     {
         if (state.Machine is not IDurableStateMachine disk)
@@ -31,14 +33,14 @@ internal sealed class DurableState(
 
         try
         {
-            ResumeFrom(disk.Open(replica.Directory()));
+            Open(disk);
         }
         catch (StateDamagedException damage)
         {
             // Leave the damaged files in place until a leader offers its own state, because they may be the only copy of the
             // data.
             state.UseDisk(disk);
-            replica.Node.Tell(new StateOpened(0));
+            replica.Node.Tell(new StateOpened(0, 0, 0, default));
             replica.Control.IsolateDamaged(damage.Message);
             return;
         }
@@ -60,8 +62,56 @@ internal sealed class DurableState(
             condition.CancelQuarantine();
         }
 
-        replica.Node.Tell(new StateOpened(state.LastApplied));
+        replica.Node.Tell(new StateOpened(state.LastApplied, state.LastAppliedTerm, state.Version, state.Group));
         scrubs.Schedule(isFirst: true);
+    }
+
+    /// <summary>
+    /// Opens the state, and gives a new one a bookmark before any command. Files without a bookmark are therefore never a new
+    /// state: they were copied in, or have lost it. Replaying the log on top of them would apply commands twice.
+    /// </summary>
+    private void Open(IDurableStateMachine disk)
+    {
+        var directory = replica.Directory();
+        var files = replica.Files;
+        var isNew = !files.HasStateFiles() || files.IsCreatingState();
+        var bookmark = isNew ? Create(disk, directory) : disk.Open(directory);
+        if (bookmark.IsEmpty && !isNew)
+        {
+            throw new StateDamagedException(
+                $"{directory} has files, but Open returned no bookmark, so it is unknown which commands they include. Commit "
+                + "must store the bookmark. Without another server, move the files away, and import their data with commands");
+        }
+
+        ResumeFrom(bookmark);
+        if (!isNew)
+        {
+            return;
+        }
+
+        if (state.LastApplied == 0)
+        {
+            disk.Commit(state.Bookmark.Write(state.Sessions));
+            disk.Sync();
+        }
+
+        files.SetCreatingState(false);
+    }
+
+    // Open creates files, and a crash may follow before the first bookmark is durable.
+    private ReadOnlyMemory<byte> Create(IDurableStateMachine disk, string directory)
+    {
+        replica.Files.SetCreatingState(true);
+        try
+        {
+            return disk.Open(directory);
+        }
+        catch
+        {
+            // The operator may respond by supplying the files, which must not pass for the work of Open.
+            replica.Files.SetCreatingState(replica.Files.HasStateFiles());
+            throw;
+        }
     }
 
     /// <summary>
@@ -75,7 +125,7 @@ internal sealed class DurableState(
             : ReadBookmark(bytes);
         state.MoveTo(bookmark);
         state.ReplaceSessions(sessions);
-        if (!bytes.IsEmpty)
+        if (bookmark.Index > 0)
         {
             state.PublishDispute();
             state.NotifyRestored();
@@ -186,6 +236,29 @@ internal sealed class DurableState(
     }
 
     /// <summary>
+    /// Returns to the last commit if a restore may have left changes, which the next commit would store under the old bookmark.
+    /// While other threads use the state, only a restart of the node can do that.
+    /// </summary>
+    public void ReopenIfRestoreFailed()
+    {
+        if (state.RestoreFailure is not { } failure || condition.MustQuarantine)
+        {
+            return;
+        }
+
+        if (IsInUse)
+        {
+            throw new InvalidOperationException(
+                $"{replica.Settings.PersistenceId} must reopen its on-disk state after a failed restore: {failure.Message}",
+                failure);
+        }
+
+        state.CloseDisk();
+        state.RecreateMachine();
+        OpenIfDurable();
+    }
+
+    /// <summary>
     /// Ensures that the on-disk state has no uncommitted changes, so that it can be sent or replaced. After a fault, the
     /// state is reopened in a new state machine, which still applies nothing but can send its state to a follower or receive
     /// the leader's. A damaged or outvoted state is quarantined and replaced by an empty one.
@@ -201,7 +274,7 @@ internal sealed class DurableState(
             return true;
         }
 
-        if (!replica.Workers.AreIdle || senders.IsSending || readers.IsReading)
+        if (IsInUse)
         {
             return false;
         }

@@ -187,6 +187,46 @@ internal static class ClusterFaults
         }
     }
 
+    /// <summary>Restarts a server with a state on disk that has its data, but no bookmark.</summary>
+    public static async Task LoseBookmarkAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var server = run.PickServer();
+        var durable = cluster.Groups.Where(static one => one is { Service.IsDurable: true, IsMap: false });
+        var group = run.Pick(durable.Where(one => one.CanLose(server)));
+        if (cluster.Plan.FragileServers > 1 || group?[server] is not { IsIntact: true } replica)
+        {
+            return;
+        }
+
+        run.Begin($"{server} in {group.Name}");
+        var process = group.Service.ProcessOf(server);
+        process.Kill();
+        replica.Disk.State.LoseBookmark();
+        replica.DamagedAt = cluster.Now;
+        replica.LacksBookmark = true;
+        process.StartProcess();
+        await cluster.UntilAsync(() => replica.DamagedAt is null, RepairTime);
+    }
+
+    /// <summary>Makes the snapshot callbacks of a server throw for a while, often after it has fallen behind.</summary>
+    public static async Task FailCallbacksAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        var replicas = run.Cluster.Services.OfType<LedgerService>().SelectMany(static service => service.DataGroups)
+            .Select(group => group[server]).ToList();
+        if (replicas.Count == 0)
+        {
+            return;
+        }
+
+        run.Begin($"{server}");
+        replicas.ForEach(static replica => replica.HasFailingCallbacks = true);
+        await IsolateAsync(run, run.Cluster.Services, server, share: run.Random.Pick(0, 1));
+        await run.WaitAsync();
+        replicas.ForEach(static replica => replica.HasFailingCallbacks = false);
+    }
+
     public static async Task DivergeAsync(StepRun run)
     {
         var cluster = run.Cluster;

@@ -36,6 +36,12 @@ internal sealed class Replica
     /// <summary>When the state on disk was damaged; null while it is intact.</summary>
     public TimeSpan? DamagedAt { get; set; }
 
+    /// <summary>Whether the damage is a missing bookmark, which the state machine does not notice.</summary>
+    public bool LacksBookmark { get; set; }
+
+    /// <summary>Whether the callbacks of its snapshots and restores sometimes throw.</summary>
+    public bool HasFailingCallbacks { get; set; }
+
     /// <summary>Whether a row of a typed state in memory may have a flipped bit.</summary>
     public bool HasDamagedRow { get; set; }
 
@@ -77,9 +83,18 @@ internal sealed class Replica
 
     public void MayHitDamage(double rate)
     {
-        if (DamagedAt is not null && _random.Chance(rate))
+        if (DamagedAt is not null && !LacksBookmark && _random.Chance(rate))
         {
             throw new StateDamagedException("a simulated checksum mismatch");
+        }
+    }
+
+    public void MayFailCallback()
+    {
+        if (HasFailingCallbacks && _random.Chance(0.3))
+        {
+            Cluster.Coverage.Add("snapshot callback failed");
+            throw new SimulatedFaultException("a simulated failure of a snapshot's callback");
         }
     }
 
@@ -92,7 +107,13 @@ internal sealed class Replica
     public void Commit(ReadOnlyMemory<byte> bookmark, object content)
     {
         MayHitDamage(0.02);
-        Files.HasNewState = true;
+        if (LacksBookmark)
+        {
+            Cluster.Report($"a state without a bookmark was taken for an empty one; {Group.Name} {Id}");
+        }
+
+        // The first commit of a new state has only its bookmark.
+        Files.HasNewState |= !Files.IsCreatingState();
         Disk.State.Commit(new StateCommit(bookmark, content));
     }
 
@@ -119,6 +140,7 @@ internal sealed class Replica
         Cluster.Coverage.Count("state quarantined");
         Disk.State.Delete();
         DamagedAt = null;
+        LacksBookmark = false;
     }
 }
 

@@ -55,6 +55,34 @@ public sealed class StateOnDiskTests : IDisposable
         Assert.Equal(1L, visits.Query("/"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Data_without_a_bookmark_is_neither_served_nor_changed(bool isNewGroup)
+    {
+        await RunAsync(server => UntilAsync<Applied>(server, new Apply("/")));
+        using (var copied = new Visits())
+        {
+            copied.Open(State);
+            copied.Apply(new Command(1, 1, default, "/copied", default, 0));
+            copied.Commit(default);
+        }
+
+        if (isNewGroup)
+        {
+            Directory.Move(_directory["data"], _directory["old"]);
+            Directory.CreateDirectory(Path.GetDirectoryName(State)!);
+            Directory.Move(_directory["old", "g", "n1", "state"], State);
+        }
+
+        await RunAsync(server => UntilNotServingAsync(server, "no bookmark"));
+        await RunAsync(server => UntilNotServingAsync(server, "no bookmark"));
+
+        using var visits = new Visits();
+        Assert.True(visits.Open(State).IsEmpty);
+        Assert.Equal(1L, visits.Query("/copied"));
+    }
+
     [Fact]
     public async Task Upgrade_moves_the_state_to_disk_and_a_downgrade_does_not_treat_it_as_empty()
     {
@@ -78,11 +106,11 @@ public sealed class StateOnDiskTests : IDisposable
     }
 
     /// <summary>
-    /// If an on-disk state that is ahead of the log were served, the state machine would skip the next entries as already
-    /// applied, and acknowledged writes would be lost.
+    /// The log must continue after the state. Otherwise the state machine would skip the next entries as already applied, and
+    /// acknowledged writes would be lost.
     /// </summary>
     [Fact]
-    public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_kept_but_not_served()
+    public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_adopted()
     {
         await RunAsync(server => VisitAsync(server, 1));
         DirectoryCopy.Create(_directory["data"], _directory["short"]);
@@ -100,12 +128,10 @@ public sealed class StateOnDiskTests : IDisposable
 
         await RecoverAsync();
 
-        await RunAsync(server => UntilNotServingAsync(server, "does not match its log"));
-
-        Directory.Move(State, _directory["long", "g", "n1", "state"]);
-        Directory.Move(_directory["data"], _directory["short"]);
-        Directory.Move(_directory["long"], _directory["data"]);
+        await RunAsync(server => UntilAsync<RaftStatus>(server, new GetStatus(), status => status.Role == RaftRole.Leader));
         await RunAsync(server => VisitAsync(server, 6));
+        await RecoverAsync();
+        await RunAsync(server => VisitAsync(server, 7));
     }
 
     private static async Task VisitAsync(IActorRef server, long count)
@@ -162,6 +188,6 @@ public sealed class StateOnDiskTests : IDisposable
             new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"[\"/\",{_count}]")));
 
         public IStateMachineRestore BeginRestore() =>
-            StreamRestore.Of(stream => stream.Length > 0 ? 1 : 0, value => _count = value);
+            StreamRestore.Of(stream => stream.Seek(0, SeekOrigin.End) > 0 ? 1 : 0, value => _count = value);
     }
 }
