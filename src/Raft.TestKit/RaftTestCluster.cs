@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Akka.Actor;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using Microsoft.Extensions.Logging;
