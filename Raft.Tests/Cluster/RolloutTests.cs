@@ -6,8 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Raft.Hosting;
-using Raft.Persistence;
-using Raft.Settings;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
