@@ -15,8 +15,13 @@ internal static class ClusterEndpoints
     private static readonly HealthCheckKind[] ChecksWithoutNode =
         [HealthCheckKind.Handlers, HealthCheckKind.Outbox, HealthCheckKind.Quota, HealthCheckKind.Disk, HealthCheckKind.Backup];
 
+    // Readiness is first, because a server that is not a member yet fails other checks for that reason.
     private static readonly HealthCheckKind[] AllLocalChecks =
-        [.. ChecksWithoutNode.Union(Enum.GetValues<HealthCheckKind>()).Except([HealthCheckKind.Members])];
+    [
+        .. ChecksWithoutNode.Prepend(HealthCheckKind.Ready)
+            .Union(Enum.GetValues<HealthCheckKind>())
+            .Except([HealthCheckKind.Members]),
+    ];
 
     public static void Map(IEndpointRouteBuilder routes, Func<IReadOnlyList<StartedServer>> resolve)
     {
@@ -43,8 +48,10 @@ internal static class ClusterEndpoints
         var cluster = new ClusterHealth([.. groups]);
         if (cluster.Groups.IsEmpty)
         {
-            throw new RequestRefusedException(
-                StatusCodes.Status404NotFound, $"this process has no server of group '{RequestTarget.Truncate(only ?? "*")}'");
+            var reason = only is null
+                ? "this process is only a client; ask a process that runs a server"
+                : $"this process has no server of group '{RequestTarget.Truncate(only)}'";
+            throw new RequestRefusedException(StatusCodes.Status404NotFound, reason);
         }
 
         var local = servers.Where(server => only is null || server.Settings.Group == only)
