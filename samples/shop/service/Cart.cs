@@ -22,6 +22,7 @@ public sealed class Cart : ReceiveActor
         // The order's ID is the idempotency key, so a repeated Buy reserves nothing more, and gets the first verdict.
         Receive<Buy>(buy => stock.TellApply(new Reserve(buy.Order, buy.Item), Self, Sender, idempotencyKey: buy.Order));
         Receive<Applied<Verdict>>(applied => Sender.Tell(new Bought(applied.Result.IsReserved)));
-        Receive<RequestFailed>(failed => Sender.Tell(new BuyFailed(failed.Failure.Message, failed.Failure.IsPermanent)));
+        Receive<RequestFailed>(failed =>
+            Sender.Tell(new BuyFailed(failed.Failure.Message, failed.Failure.IsPermanent)));
     }
 }

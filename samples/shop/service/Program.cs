@@ -45,8 +45,11 @@ builder.Services.AddAkka("shop", akka => akka
         createProxyToo: false)
     .WithActors((system, registry) =>
     {
-        var server = RaftRuntime.Of(system).GetServer("stock");
-        registry.Register<Display>(system.ActorOf(Props.Create<Display>(registry.Get<Warehouse>(), server), "display"));
+        // A process that is only a client has no server to observe.
+        var runtime = RaftRuntime.Of(system);
+        var server = runtime.IsClientOnly ? ActorRefs.Nobody : runtime.GetServer("stock");
+        var display = system.ActorOf(Props.Create<Display>(registry.Get<Warehouse>(), server), "display");
+        registry.Register<Display>(display);
     }));
 
 // An operator runs raftctl on the process's own machine. Use your application's policy instead.

@@ -26,7 +26,8 @@ public sealed class Restocker : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => Timers.StartPeriodicTimer("tea", new Delivery("tea", 100), TimeSpan.FromSeconds(1));
+    protected override void PreStart() =>
+        Timers.StartPeriodicTimer("tea", new Delivery("tea", 100), TimeSpan.FromSeconds(1));
 
     private sealed record Delivery(string Item, int Count);
 }
