@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// lost, and the recovery appends its configuration as entry 15, which contradicts the only copy of the data. Only the
 /// application can open the state, so the node corrects that before its first election: one journal write replaces the log with
 /// a checkpoint at entry 23, and appends the recovery's entries after it. Nothing committed is lost, because a state has only
-/// committed entries, and all earlier ones.
+/// committed entries, and all earlier ones. If the operator has run several recoveries before this start, only the last is kept.
 /// </remarks>
 internal sealed class StateAdoption(
     NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
@@ -42,7 +42,7 @@ internal sealed class StateAdoption(
         }
 
         var opened = machine.Opened!;
-        var (index, before) = state.Configurations.At(Math.Min(opened.Index, Recovery.LastLogIndex));
+        var (index, before) = state.Configurations.At(Math.Min(opened.Index, RecoveriesAfter(opened)[0].LastLogIndex));
         _number = snapshots.Begin(first: null);
         var view = new ViewTaken(_number, opened.Index, opened.Term, [], null, View: null);
         var write = new WriteSnapshot(view, WithVersionOfState(before), index);
@@ -70,34 +70,61 @@ internal sealed class StateAdoption(
         return true;
     }
 
-    // A state that an earlier recovery has abandoned is not ahead: the log continues another history.
+    private ImmutableArray<ForcedRecovery> RecoveriesAfter(StateOpened opened) =>
+        state.Configuration.Recoveries.All.RemoveAll(recovery => recovery.Term <= opened.Term);
+
     private bool IsAheadOfLog(StateOpened opened) =>
-        opened.Group == state.Identity.Group && opened.Index > state.CommitIndex && opened.Term < Recovery.Term
-        && state.Log.TermAt(opened.Index) != opened.Term && !TermLimits.IsRecoveryBetween(opened.Term, Recovery.LastLogTerm);
+        opened.Group == state.Identity.Group && opened.Index > state.CommitIndex
+        && state.Log.TermAt(opened.Index) != opened.Term && HasOnlyRecoveriesAfter(opened);
+
+    // If a leader has written since one of them, that recovery has abandoned the state, and the log continues another history.
+    private bool HasOnlyRecoveriesAfter(StateOpened opened)
+    {
+        var recoveries = RecoveriesAfter(opened);
+        return recoveries is [var first, ..] && first.LastLogIndex >= state.Log.BaseIndex
+            && !TermLimits.IsRecoveryBetween(opened.Term, first.LastLogTerm)
+            && recoveries.Zip(recoveries.Skip(1)).All(static pair => pair.Second.LastLogTerm == pair.First.Term);
+    }
 
     private void MoveRecoveryBehind(StoredSnapshot checkpoint)
     {
         // The recovery of a fixed partition has one command. It is the last entry, which is never evicted from memory.
         var entries = new List<LogEntry>();
-        for (var index = Recovery.LastLogIndex + 1; index <= state.Log.LastIndex; index++)
+        var lastBefore = Recovery.LastLogIndex;
+        for (var index = lastBefore + 1; index <= state.Log.LastIndex; index++)
         {
             entries.Add(state.Log.SlotAt(index).Entry!);
         }
 
-        entries[0] = entries[0] with { Data = ConfigurationCodec.Encode(WithVersionOfState(state.Configuration)) };
-        snapshots.Complete(checkpoint, discardsLog: true, whenDurable: OnAdopted);
+        entries[0] = entries[0] with { Data = ConfigurationCodec.Encode(WithVersionOfState(CreateRecoveredConfiguration())) };
+        snapshots.Complete(checkpoint, discardsLog: true, whenDurable: stored => OnAdopted(stored, lastBefore));
         entries.ForEach(entry => state.Append(entry with { Index = state.Log.LastIndex + 1 }));
+    }
+
+    /// <summary>
+    /// Records that the recovery has kept all of the state's entries. Each server that has them, or receives the checkpoint,
+    /// would otherwise take them for abandoned, and exclude itself.
+    /// </summary>
+    private Configuration CreateRecoveredConfiguration()
+    {
+        var opened = machine.Opened!;
+        var current = state.Configuration;
+        var earlier = new RecoveryHistory(current.Recoveries.All.RemoveRange(RecoveriesAfter(opened)));
+        return new Configuration(current.Servers, current.Identity, current.StateMachineVersion)
+        {
+            Recoveries = earlier.Add(new ForcedRecovery(Recovery.Term, opened.Term, opened.Index)),
+        };
     }
 
     private Configuration WithVersionOfState(Configuration configuration) =>
         configuration.WithStateMachineVersion(Math.Max(configuration.StateMachineVersion, machine.Opened!.Version));
 
-    private void OnAdopted(StoredSnapshot checkpoint)
+    private void OnAdopted(StoredSnapshot checkpoint, long lastBefore)
     {
         effects.Logger.Warning(
             "{Server} continued its forced recovery from its on-disk state at entry {Index}, which was ahead of its log at entry "
                 + "{LastIndex}",
-            state.Name, checkpoint.Index, Recovery.LastLogIndex);
+            state.Name, checkpoint.Index, lastBefore);
         state.CommitSnapshot(checkpoint);
         machine.Load(checkpoint, libraryOnly: false);
     }

@@ -160,6 +160,24 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
         _keptByRecovery.TryGetValue(node.Log.LastTerm >> TermLimits.ElectionBits, out var kept)
         && (node.Log.LastTerm, node.Log.LastIndex).CompareTo(kept) > 0;
 
+    /// <summary>A recovery that has adopted a state on disk keeps more than its log had: its log now begins there.</summary>
+    private void NoteAdoption(in NodeObservation node)
+    {
+        var log = node.Log;
+        if (!_keptByRecovery.TryGetValue(log.BaseTerm >> TermLimits.ElectionBits, out var kept)
+            || (log.BaseTerm, log.BaseIndex).CompareTo(kept) <= 0 || node.Term != node.Configuration.Recoveries.Term
+            || log.LastTerm != node.Term)
+        {
+            return;
+        }
+
+        _keptByRecovery[log.BaseTerm >> TermLimits.ElectionBits] = (log.BaseTerm, log.BaseIndex);
+        foreach (var replica in Replicas)
+        {
+            replica.IsAbandoned = false;
+        }
+    }
+
     /// <summary>Checks that there is one group, and that only the operator destroys what a recovery has abandoned.</summary>
     private void CheckHistory(Replica replica, in NodeObservation node)
     {
@@ -175,6 +193,7 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
             KnownConfiguration = node.Configuration;
         }
 
+        NoteAdoption(node);
         var isAhead = IsAhead(node);
         if (replica.IsAbandoned && !isAhead && node.Log.LastIndex > 0)
         {

@@ -13,7 +13,11 @@ public sealed class StateAdoptionTests
     [InlineData("durable", 12)]
     [InlineData("durable", 40)]
     [InlineData("entities", 0)]
-    public void Recovery_continues_from_a_state_that_is_ahead_of_its_log(string feature, int crashAfterMilliseconds) =>
+    [InlineData("durable", 0, 2)]
+    [InlineData("durable", 12, 3)]
+    [InlineData("entities", 0, 2)]
+    public void Recovery_continues_from_a_state_that_is_ahead_of_its_log(
+        string feature, int crashAfterMilliseconds, int recoveries = 1) =>
         Run(feature, 0, async (cluster, service) =>
         {
             var group = service.Root;
@@ -30,8 +34,14 @@ public sealed class StateAdoptionTests
             var rewind = RecoveryActions.BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
             RecoveryActions.Lose(group, survivor);
             RecoveryActions.RecoverOffline(survivor);
-            var stateIndex = Bookmark.Read(survivor.Disk.State.Synced!.Bookmark, out _).Index;
+            var adopted = Bookmark.Read(survivor.Disk.State.Synced!.Bookmark, out _);
+            var stateIndex = adopted.Index;
             Assert.True(stateIndex >= survivor.Disk.Audit().LastIndex, "the state is not ahead of the log");
+            for (var repeated = 1; repeated < recoveries; repeated++)
+            {
+                RecoveryActions.RecoverOffline(survivor);
+            }
+
             if (crashAfterMilliseconds > 0)
             {
                 await cluster.DelayAsync(TimeSpan.FromMilliseconds(crashAfterMilliseconds));
@@ -40,6 +50,11 @@ public sealed class StateAdoptionTests
             }
 
             await cluster.UntilAsync(() => group.Leader?.Node?.LastApplied > stateIndex);
+
+            // A new server's log ends with the checkpoint for a moment, and that of a returning one may end there too.
+            var history = survivor.Disk.Audit().Configuration!.Configuration.Recoveries;
+            Assert.False(history.Abandons(RecoveryHistory.None, adopted.Term, adopted.Index));
+            Assert.True(history.Abandons(RecoveryHistory.None, adopted.Term, adopted.Index + 1));
             rewind.End = cluster.Now;
             service.IsRecovering = false;
         });
