@@ -84,7 +84,7 @@ public sealed class FastPathTests : IAsyncLifetime
 
         Assert.Equal(hasFastPath, client is RemoteResponseRef);
         Assert.Equal(replyTo.Path.ToStringWithAddress(AddressOf(here)), client.Path.ToString());
-        Assert.Equal($"{AddressOf(here)}/temp/~orders", ProposalSender.Of(client).ToString());
+        Assert.Equal($"{AddressOf(here)}/temp/~orders;9437184", ProposalSender.Of(client).ToString());
         foreach (var response in samples.OfType<IRaftReply>())
         {
             client.Tell(response, ActorRefs.NoSender);
