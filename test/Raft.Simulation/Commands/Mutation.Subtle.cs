@@ -41,8 +41,10 @@ internal sealed partial record Mutation
             "number.Sign < 0 ? Middle - length : Middle + length", "Middle + length"),
         ForWideWorkload("negative keys: doubles sort by their bits", NumberKeys,
             "Math.Sign(key) * BitConverter.DoubleToInt64Bits(Math.Abs(key))", "BitConverter.DoubleToInt64Bits(key)"),
+
+        // The range's end stays right, because DistinctValues continues there, and would otherwise loop for ever.
         ForWideWorkload("negative keys: a prefix that ends in -1 has no rows", "Typed/Rows/KeyRange.cs",
-            "prefix.AsSpan().TrimEnd(byte.MaxValue).ToArray()", "prefix.AsSpan().ToArray()"),
+            "StartingAt(prefix).EndingBefore(end)", "StartingAt(prefix[^1] == byte.MaxValue ? end : prefix).EndingBefore(end)"),
 
         ForWideWorkload("resumed watch: the rest of a command is skipped", TableWatch,
             "ResumeAfter = change.Revision - 1", "ResumeAfter = change.Revision"),
