@@ -17,7 +17,7 @@ public sealed class DeclaredSettingsTests
 {
     // These values leave room to change any one setting without breaking a rule that involves another.
     private static readonly Config Baseline = ConfigurationFactory.ParseString("""
-        raft { server-id = n1, election-timeout = 2s, backup.directory = backups }
+        raft { server-id = n1, election-timeout = 2s, backup.url = backups }
         host.http-addresses.n1 = "http://n1:8080"
         """)
         .WithFallback(NodeConfiguration.Defaults())

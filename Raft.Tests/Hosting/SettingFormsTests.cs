@@ -27,19 +27,20 @@ public sealed class SettingFormsTests
     {
         string[] withoutProperty =
         [
-            "Text: disk-dispatcher.executor disk-dispatcher.type group node-dispatcher.executor node-dispatcher.type "
+            "Text: backup.encryption-key-file disk-dispatcher.executor disk-dispatcher.type group "
+                + "node-dispatcher.executor node-dispatcher.type "
                 + "node-mailbox.mailbox-type server-id state-machine-dispatcher.executor state-machine-dispatcher.type "
                 + "tls.authority",
             "Size: node-mailbox.max-bytes",
             "Integer: disk-dispatcher.dedicated-threads.count disk-dispatcher.throughput node-dispatcher.throughput "
                 + "node-mailbox.max-requests state-machine-dispatcher.dedicated-threads.count "
                 + "state-machine-dispatcher.throughput",
-            "Boolean: client-only inbound-filter.application-messages inbound-filter.enabled ready-before-bootstrap "
-                + "remoting.separate-connections tls.clients-in-cluster tls.insecure",
+            "Boolean: backup.allow-unencrypted client-only inbound-filter.application-messages inbound-filter.enabled "
+                + "ready-before-bootstrap remoting.separate-connections tls.clients-in-cluster tls.insecure",
             "Choice: remoting.transport tls.clients tls.default-role tls.identities",
             "Choices: object-formats",
             "List: inbound-filter.serializers types",
-            "Names: backup.except-groups",
+            "Names: backup.encryption-key backup.except-groups",
         ];
 
         var found = Types.Keys.Except(SettingsBinder.SettingsOf(Records).Select(static setting => setting.Path["raft.".Length..]))

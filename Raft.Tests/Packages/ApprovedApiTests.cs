@@ -67,8 +67,9 @@ public sealed class ApprovedApiTests
             .Select(static element => element.Attribute("Include")!.Value)
             // This reference only raises the version of a transitive dependency.
             .Where(static name => name != "System.Linq.Async")
-            // This package's assembly has a different name than the package.
+            // The assemblies of these packages have other names.
             .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name)
+            .Select(static name => name == "ZstdSharp.Port" ? "ZstdSharp" : name)
             .Select(static name => name.Contains('/', StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(name) : name);
 
         Assert.Empty(declared.Except(used));

@@ -72,7 +72,7 @@ public sealed class MetricsTests(ITestOutputHelper output)
     {
         await using var collector = await OtlpCollector.StartAsync();
         using var group = new HostGroup(output, options =>
-            collector.ConfigureExport(options with { Configuration = $"{options.Configuration}raft.backup.directory = none\n" }));
+            collector.ConfigureExport(options with { Configuration = $"{options.Configuration}raft.backup.url = none\n" }));
         await group.StartAsync();
         var leader = await group.LeaderAsync();
         var followers = group.Hosts.Where(host => host != leader).ToArray();

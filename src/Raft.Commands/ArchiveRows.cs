@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Backups;
+using Raft.Backups.Stores;
 using Raft.Tables.Inspection;
 using Raft.Tables.Rows;
 
@@ -11,11 +12,12 @@ internal static class ArchiveRows
     /// <summary>Verifies the whole archive, and then reads the rows of one group or of all.</summary>
     /// <exception cref="InvalidDataException">The archive is damaged.</exception>
     public static async IAsyncEnumerable<(string Group, RowView Row)> ReadAsync(
-        Stream archive, string? onlyGroup, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Stream archive, ObjectCodec codec, string? onlyGroup, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var manifest = await new ArchiveReader(archive).VerifyAsync(cancellationToken);
+        var manifest = await BackupClient.VerifyWithAsync(codec, archive, cancellationToken);
         archive.Position = 0;
-        var reader = new ArchiveReader(archive);
+        await using var decoded = codec.DecodeBackup(archive);
+        var reader = new ArchiveReader(decoded);
         var parts = from one in manifest.Groups
                     where one.Kind != BackupGroupKind.Entities && one.Name == (onlyGroup ?? one.Name)
                     from part in one.Parts

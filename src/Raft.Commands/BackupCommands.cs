@@ -4,10 +4,11 @@ using System.Text;
 using System.Text.Json;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Backups;
+using Raft.Backups.Stores;
 
 namespace Raft.Commands;
 
-/// <summary>The commands <c>backup</c>, <c>backup verify</c>, <c>restore</c> and <c>snapshot take</c>.</summary>
+/// <summary>The commands below <c>backup</c>, and <c>replica erase</c>.</summary>
 internal static class BackupCommands
 {
     private const int MaxBackupAttempts = 4;
@@ -33,53 +34,81 @@ internal static class BackupCommands
             Description = "Read groups without a leader from any replica, which may lack acknowledged writes",
         };
         var yes = CommandHelpers.Yes();
-        var verify = new CliCommand("verify", "Verify an archive and list its contents, without contacting a server").WithFile(
-            async (parsed, file) => await PrintAsync(await VerifyAsync(file, parsed), $"{file}: valid", parsed));
-        var create = new CliCommand("create", "Write everything that the cluster holds to one archive") { groups, stale };
-        create.WithFile(async (parsed, file) =>
+        var files = options.Backups;
+        var verify = new CliCommand("verify", "Verify a backup and list its contents, without contacting a server");
+        files.WithBackup(verify, async (parsed, file) =>
+        {
+            var codec = files.CodecOf(parsed);
+            var manifest = await BackupFiles.ReadAsync(file, (stored, length) => VerifyAsync(stored, length, codec, parsed));
+            return await PrintAsync(options, parsed, manifest, $"{file}: valid");
+        });
+        var create = new CliCommand("create", "Write everything that the cluster holds to one backup") { groups, stale };
+        files.WithBackup(create, async (parsed, file) =>
         {
             var query = Query(parsed.All(groups), ("stale", parsed.GetValue(stale) ? "true" : null));
-            var manifest = await BackUpAsync(options, parsed, file, query);
+            var codec = files.CodecOf(parsed);
+            var manifest = await DownloadAsync(options, parsed, $"/backup{query}", file, codec);
             var isConfirmed = manifest.Groups.All(static group => group.Unconfirmed is null);
-            return await PrintAsync(manifest, $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}", parsed);
+            var heading = $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}";
+            return await PrintAsync(options, parsed, manifest, $"{heading}; {(codec.Encrypts ? "encrypted" : "not encrypted")}");
         });
-        var restore = new CliCommand("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
-            .WithFile(RestoreAsync);
-        return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore };
-
-        async Task<int> RestoreAsync(ParseResult parsed, string file)
+        var restore = new CliCommand("restore", "Replace the cluster's state with a backup's") { groups, from, partition, yes };
+        files.WithBackup(restore, async (parsed, file) =>
         {
-            var isDryRun = !parsed.GetValue(yes);
-            var query = Query(
-                TargetsOf(options.UrlsOf(parsed), parsed.All(groups)),
-                ("dry-run", isDryRun ? "true" : null),
-                ("from", parsed.GetValue(from)),
-                ("partition", $"{parsed.GetValue(partition)}"));
-            var manifest = await VerifyAsync(file, parsed);
-            using var servers = options.ServersOf(parsed);
-            var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
-            await using var archive = OpenArchive(file);
-            var result = await ProgressBar.RunAsync(
-                parsed,
-                isDryRun ? "checking" : "restoring",
-                report => SendAsync(new Uri(url, query), manifest, archive, isDryRun, report));
-            if (!isDryRun)
+            var restoring = new RestoreOptions
             {
-                return await PrintAsync(result, $"{file}: restored", parsed);
-            }
+                Groups = TargetsOf(options.UrlsOf(parsed), parsed.All(groups)),
+                IsDryRun = !parsed.GetValue(yes),
+                SourceGroup = parsed.GetValue(from),
+                Partition = (int?)parsed.GetValue(partition),
+            };
+            var codec = files.CodecOf(parsed);
+            await using var stored = await BackupFiles.OpenSeekableAsync(file, parsed);
+            return await RestoreAsync(options, parsed, file, stored, codec, restoring);
+        });
+        return new CliCommand("backup", "Back up and restore the cluster") { create, List(options), verify, restore };
+    }
 
-            await PrintAsync(result, $"{file} would replace these groups, and their current state would be lost", parsed);
-            await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
-            return ExitCode.Failure;
-        }
-
-        async Task<int> PrintAsync(BackupManifest manifest, string heading, ParseResult parsed)
+    /// <summary>Verifies a backup, restores it through a server, prints the outcome and returns the exit code.</summary>
+    /// <param name="options">The options that name the servers.</param>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="name">What the output calls the backup.</param>
+    /// <param name="stored">The backup as it is stored, in a seekable stream.</param>
+    /// <param name="codec">Decodes the backup.</param>
+    /// <param name="restoring">What to restore.</param>
+    public static async Task<int> RestoreAsync(
+        ServerOptions options, ParseResult parsed, string name, Stream stored, ObjectCodec codec, RestoreOptions restoring)
+    {
+        var isDryRun = restoring.IsDryRun;
+        var query = Query(
+            [.. restoring.Groups],
+            ("dry-run", isDryRun ? "true" : null),
+            ("from", restoring.SourceGroup),
+            ("partition", $"{restoring.Partition}"));
+        var manifest = await VerifyAsync(stored, stored.Length, codec, parsed);
+        using var servers = options.ServersOf(parsed);
+        var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
+        var result = await ProgressBar.RunAsync(
+            parsed,
+            isDryRun ? "checking" : "restoring",
+            report => SendAsync(new Uri(url, query), manifest, stored, codec, isDryRun, report));
+        if (!isDryRun)
         {
-            await parsed.Output().WriteLineAsync(parsed.GetValue(options.AsJson)
-                ? Encoding.UTF8.GetString(ArchiveFormat.Write(manifest))
-                : Describe(manifest, heading));
-            return ExitCode.Success;
+            return await PrintAsync(options, parsed, result, $"{name}: restored");
         }
+
+        await PrintAsync(options, parsed, result, $"{name} would replace these groups, and their current state would be lost");
+        await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
+        return ExitCode.Failure;
+    }
+
+    /// <summary>Prints a backup's contents below a heading, or as JSON.</summary>
+    public static async Task<int> PrintAsync(ServerOptions options, ParseResult parsed, BackupManifest manifest, string heading)
+    {
+        await parsed.Output().WriteLineAsync(parsed.GetValue(options.AsJson)
+            ? Encoding.UTF8.GetString(ArchiveFormat.Write(manifest))
+            : Describe(manifest, heading));
+        return ExitCode.Success;
     }
 
     public static CliCommand Erase(ServerOptions options)
@@ -91,7 +120,40 @@ internal static class BackupCommands
             EraseTimeout);
     }
 
-    private static string Query(string[] groups, params (string Name, string? Value)[] parameters) => "?" + string.Join(
+    private static CliCommand List(ServerOptions options)
+    {
+        var location = new Argument<string?>("location")
+        {
+            Description = "A folder, s3://bucket/prefix or azblob://container/prefix?account=name. Default: Raft__Backup__Url",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var list = new CliCommand("list", "List the backups in a folder or a bucket, without reading them") { location };
+        return options.Backups.AddTo(list).WithAction(async parsed =>
+        {
+            var url = options.Backups.StoreOf(parsed.GetValue(location));
+            if (url.IsLocal && !Directory.Exists(url.Path))
+            {
+                throw new IOException($"{url} is not a folder that exists");
+            }
+
+            using var store = url.Open();
+            var backups = (await store.ListAsync(string.Empty, CancellationToken.None))
+                .Where(static one => !one.IsFolder && one.Name.EndsWith(ArchiveFormat.Extension, StringComparison.Ordinal))
+                .Select(one => new { Url = url.Append(one.Name).ToString(), one.Bytes })
+                .ToList();
+            if (parsed.GetValue(options.AsJson))
+            {
+                await parsed.Output().WriteLineAsync(JsonSerializer.Serialize(new { backups }, JsonSerializerOptions.Web));
+                return ExitCode.Success;
+            }
+
+            var lines = backups.Select(static one => $"{one.Url}  {one.Bytes} bytes").DefaultIfEmpty($"{url} has no backups");
+            await parsed.Output().WriteLineAsync(string.Join(Environment.NewLine, lines));
+            return ExitCode.Success;
+        });
+    }
+
+    public static string Query(string[] groups, params (string Name, string? Value)[] parameters) => "?" + string.Join(
         '&',
         parameters.Append((Name: "groups", Value: string.Join(',', groups)))
             .Where(static parameter => !string.IsNullOrEmpty(parameter.Value))
@@ -100,7 +162,7 @@ internal static class BackupCommands
     private static string EscapeList(string list) => string.Join(',', list.Split(',').Select(Uri.EscapeDataString));
 
     /// <summary>Returns the groups to restore; empty for all. The URL of one group never changes another.</summary>
-    private static string[] TargetsOf(IEnumerable<Uri> urls, string[] named)
+    public static string[] TargetsOf(IEnumerable<Uri> urls, string[] named)
     {
         string[] addressed = [.. urls.Select(FailoverHttpClient.GroupOf).OfType<string>().Distinct()];
         if (addressed.Length == 0)
@@ -154,19 +216,18 @@ internal static class BackupCommands
         }
     }
 
-    // Each read that misses the buffer goes through the thread pool, and an archive has two reads per block.
-    public static FileStream OpenArchive(string file) =>
-        new(file, FileMode.Open, FileAccess.Read, FileShare.Read, ReadBufferBytes, FileOptions.SequentialScan);
-
-    private static Task<BackupManifest> VerifyAsync(string file, ParseResult parsed) =>
-        ProgressBar.RunAsync(parsed, "verifying", async report =>
-        {
-            await using var archive = OpenArchive(file);
-            return await BackupClient.VerifyAsync(ProgressStream.Of(archive, report));
-        });
+    private static Task<BackupManifest> VerifyAsync(Stream stored, long? length, ObjectCodec codec, ParseResult parsed) =>
+        ProgressBar.RunAsync(parsed, "verifying", report =>
+            BackupClient.VerifyWithAsync(codec, new ProgressStream(stored, length is > 0 ? length : null, report), default));
 
     /// <summary>Downloads a backup, and starts again if the connection breaks, as it does when that server fails.</summary>
-    private static async Task<BackupManifest> BackUpAsync(ServerOptions options, ParseResult parsed, string file, string query)
+    /// <param name="options">The options that name the servers.</param>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="request">The path and the query of a POST request that returns a backup.</param>
+    /// <param name="location">The path or URL of the new backup.</param>
+    /// <param name="codec">Encodes the backup.</param>
+    public static async Task<BackupManifest> DownloadAsync(
+        ServerOptions options, ParseResult parsed, string request, string location, ObjectCodec codec)
     {
         var urls = options.UrlsOf(parsed);
         for (var attempt = 1; ; attempt++, urls = [.. urls.Skip(1), urls[0]])
@@ -175,7 +236,7 @@ internal static class BackupCommands
             try
             {
                 return await ProgressBar.RunAsync(parsed, "connecting", report =>
-                    ArchiveWriter.WriteFileAsync(file, archive => DownloadAsync(servers, query, archive, report)));
+                    BackupFiles.WriteAsync(location, codec, archive => ReceiveAsync(servers, request, archive, report)));
             }
             catch (HttpRequestException failure) when (attempt < MaxBackupAttempts && IsServerFailure(failure))
             {
@@ -189,10 +250,10 @@ internal static class BackupCommands
         or { InnerException: IOException }
         or { StatusCode: HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout };
 
-    private static async Task<BackupManifest> DownloadAsync(
-        FailoverHttpClient servers, string query, ArchiveWriter archive, Action<ProgressReport> report)
+    private static async Task<BackupManifest> ReceiveAsync(
+        FailoverHttpClient servers, string request, ArchiveWriter archive, Action<ProgressReport> report)
     {
-        using var response = await servers.SendAsync(HttpMethod.Post, $"/backup{query}");
+        using var response = await servers.SendAsync(HttpMethod.Post, request);
         await RequireSuccessAsync(response, CancellationToken.None);
         using var idle = new CancellationTokenSource(IdleTimeout);
         var isWriting = false;
@@ -226,7 +287,7 @@ internal static class BackupCommands
 
     /// <summary>Sends the manifest and then the archive, and returns what the server restored.</summary>
     private static async Task<BackupManifest> SendAsync(
-        Uri url, BackupManifest manifest, Stream archive, bool isDryRun, Action<ProgressReport> report)
+        Uri url, BackupManifest manifest, Stream archive, ObjectCodec codec, bool isDryRun, Action<ProgressReport> report)
     {
         using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
         using var idle = new CancellationTokenSource(RestoreIdleTimeout);
@@ -234,7 +295,7 @@ internal static class BackupCommands
         // A server that refuses the credentials or the URL does not read the archive, and its response would be lost.
         client.DefaultRequestHeaders.ExpectContinue = true;
         var passes = !isDryRun && BackupClient.NeedsSecondPass(manifest) ? 2 : 1;
-        using var content = new RestoreContent(manifest, archive, passes, progress =>
+        using var content = new RestoreContent(manifest, archive, codec, passes, progress =>
         {
             idle.CancelAfter(RestoreIdleTimeout);
             report(progress);
@@ -278,8 +339,8 @@ internal static class BackupCommands
 
     private sealed class BrokenDownloadException(string message, Exception cause) : HttpRequestException(message, cause);
 
-    private sealed class RestoreContent(BackupManifest manifest, Stream archive, int passes, Action<ProgressReport> report)
-        : HttpContent
+    private sealed class RestoreContent(
+        BackupManifest manifest, Stream archive, ObjectCodec codec, int passes, Action<ProgressReport> report) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(
             Stream stream, TransportContext? context, CancellationToken cancellationToken)
@@ -289,7 +350,8 @@ internal static class BackupCommands
             for (var pass = 0; pass < passes; pass++)
             {
                 archive.Position = 0;
-                await counted.CopyToAsync(stream, ReadBufferBytes, cancellationToken);
+                await using var decoded = codec.DecodeBackup(counted);
+                await decoded.CopyToAsync(stream, ReadBufferBytes, cancellationToken);
             }
         }
 

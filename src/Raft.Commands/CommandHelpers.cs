@@ -53,9 +53,10 @@ internal static class CommandHelpers
     }
 
     /// <summary>Adds a file argument to a command, and prefixes its I/O errors with the file name.</summary>
-    public static CliCommand WithFile(this CliCommand command, Func<ParseResult, string, Task<int>> run)
+    public static CliCommand WithFile(
+        this CliCommand command, Func<ParseResult, string, Task<int>> run, string? description = null)
     {
-        var file = new Argument<string>("file");
+        var file = new Argument<string>("file") { Description = description };
         command.Add(file);
         return command.WithAction(async parsed =>
         {

@@ -24,10 +24,6 @@ internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<Prog
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Wraps a stream that is read to its end.</summary>
-    public static ProgressStream Of(Stream inner, Action<ProgressReport> report) =>
-        new(inner, inner is { CanSeek: true, Length: > 0 and var length } ? length : null, report);
-
     public override void Flush() => inner.Flush();
 
     public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);

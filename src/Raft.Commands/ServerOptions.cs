@@ -27,6 +27,8 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
     public Option<string> Group { get; } = CommandHelpers.NonEmpty<string>("--group", "Only this group. Default: all that apply");
 
+    public BackupFiles Backups { get; } = new(environment);
+
     /// <summary>Adds the options to a command and to its existing subcommands.</summary>
     public void AddTo(CliCommand command)
     {

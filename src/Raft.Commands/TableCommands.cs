@@ -16,14 +16,15 @@ internal sealed class TableCommands(ServerOptions options)
     private readonly Argument<string> _table = new("table") { Description = $"A table, or {RowKeys.RootTable} for the root" };
     private readonly Argument<string?> _exported = Optional("table", "Only this table");
     private readonly Argument<string?> _key = Optional("key", "A row's key, with commas between its parts");
-    private readonly Option<string> _backup = CommandHelpers.NonEmpty<string>("--backup", "Read this archive, without a server");
+    private readonly Option<string> _backup =
+        CommandHelpers.NonEmpty<string>("--backup", "Read the backup at this path or URL, without a server");
 
     public CliCommand Create()
     {
         var list = new CliCommand("list", "Show each table's rows and bytes");
         var rows = new CliCommand("rows", "Show a page of rows, or look one up");
         var history = new CliCommand("history", "Show a row's changes that are still in the log, the newest first");
-        var export = new CliCommand("export", "Print all rows as JSON lines") { _exported, _backup };
+        var export = options.Backups.AddTo(new("export", "Print all rows as JSON lines") { _exported, _backup });
         foreach (var command in new[] { rows, history })
         {
             command.Add(_table);
@@ -149,10 +150,11 @@ internal sealed class TableCommands(ServerOptions options)
         var only = parsed.GetValue(_exported);
         var onlyGroup = parsed.GetValue(options.Group);
         var tables = new SortedSet<string>(StringComparer.Ordinal);
-        await using var archive = BackupCommands.OpenArchive(file);
+        var codec = options.Backups.CodecOf(parsed);
+        await using var archive = await BackupFiles.OpenSeekableAsync(file, parsed);
         try
         {
-            await foreach (var (group, row) in ArchiveRows.ReadAsync(archive, onlyGroup, cancellationToken))
+            await foreach (var (group, row) in ArchiveRows.ReadAsync(archive, codec, onlyGroup, cancellationToken))
             {
                 tables.Add(row.Table);
                 if (only is null || row.Table == only)

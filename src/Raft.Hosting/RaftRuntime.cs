@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
+using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Locks;
 using Raft.Partitions;
@@ -32,6 +33,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         Settings = settings;
         ActorSystem = system;
+        if (settings.BackupUrl is { } url)
+        {
+            BackupStore = new EncodedStore(url.Open(), settings.BackupCodec);
+            system.RegisterOnTermination(BackupStore.Dispose);
+        }
+
         settings.Typed?.DeclareTables(system);
         _standIns = Builder.Tool?.StartStandIns(system, Builder.Groups.Select(static group => group.Name));
         _locks = new(() =>
@@ -52,7 +59,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         }
 
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
-        Backups = new BackupClient(Builder.Groups.Select(BackupOf));
+        Backups = new BackupClient(Builder.Groups.Select(BackupOf), settings.BackupCodec);
         var health = AdditionalHealthChecks.Of(system);
         health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);
         health.IsReadyBeforeBootstrap = settings.IsReadyBeforeBootstrap;
@@ -63,12 +70,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
         if (settings.Backup is { } schedule)
         {
-            new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, schedule).Start();
+            new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, BackupStore!, schedule).Start();
         }
-        else if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.directory") is "")
+        else if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.url") is "")
         {
             health.Advice[HealthCheckKind.Backup] =
-                "no backups are scheduled; set raft.backup.directory, to none if you back up in another way";
+                "no backups are scheduled; set raft.backup.url, to none if you back up in another way";
         }
     }
 
@@ -87,6 +94,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     /// <summary>Backs up and restores all groups of the builder.</summary>
     public BackupClient Backups { get; }
+
+    /// <summary>The store at <c>raft.backup.url</c>, which compresses and encrypts; null if no URL is set.</summary>
+    internal IObjectStore? BackupStore { get; }
 
     internal RuntimeSettings Settings { get; }
 

@@ -125,6 +125,12 @@ internal sealed class RuntimeSettings
     /// <summary>The settings of scheduled backups; null if this process writes none.</summary>
     public Backups.BackupSettings? Backup { get; private set; }
 
+    /// <summary>The store of backups and log archives, also in a client; null if none is set.</summary>
+    public Backups.Stores.StoreUrl? BackupUrl { get; private set; }
+
+    /// <summary>Compresses and encrypts backups, also those that are not written to the store.</summary>
+    public Backups.Stores.ObjectCodec BackupCodec { get; private set; } = Backups.Stores.ObjectCodec.Unencrypted;
+
     /// <summary>The single server that replaces the configured ones; null in a real deployment.</summary>
     public LocalServer? Local { get; private set; }
 
@@ -305,6 +311,12 @@ internal sealed class RuntimeSettings
         Backup = IsClientOnly || Builder.UsesTemporaryServer
             ? null
             : Backups.BackupSettings.Read(Config, [.. Builder.Groups.Select(static group => group.Name)]);
+        if (!Builder.UsesTemporaryServer)
+        {
+            BackupUrl = Backups.BackupSettings.ReadUrl(Config);
+            BackupCodec = Backups.BackupSettings.ReadCodec(Config);
+        }
+
         _ = PayloadCodec.Of(Config);
         Config = Config.WithFallback(ListenSettings())
             .WithFallback(Builder.UsesApplicationActorSystem ? RaftRemoting.SharedDefaults : RaftRemoting.Defaults);

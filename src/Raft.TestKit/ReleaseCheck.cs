@@ -1,4 +1,5 @@
 using System.Text;
+using Raft.Backups.Stores;
 using Raft.Actors.Protocol.Serialization;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Transactions;
@@ -31,6 +32,12 @@ public sealed class ReleaseCheck(string file)
     /// <c>CI</c> environment variable is set, because a CI build would not commit the file.
     /// </summary>
     public bool AddsSamples { get; init; } = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("CI"));
+
+    /// <summary>
+    /// The keys for <see cref="ReadBackupAsync"/>, written as in <c>raft.backup.encryption-key</c>. The default, null, reads
+    /// only a backup that is not encrypted.
+    /// </summary>
+    public string? EncryptionKey { get; init; }
 
     /// <summary>
     /// Checks that every sample in the file can be read with the current types, and appends the samples that are new.
@@ -149,7 +156,8 @@ public sealed class ReleaseCheck(string file)
     {
         using var archive = File.OpenRead(file);
         var check = new BackupCheck(factory, messageTypes ?? []);
-        RequireNone(await check.RunAsync(archive, group, cancellationToken).ConfigureAwait(false));
+        var codec = new ObjectCodec(EncryptionKeys.Read((nameof(EncryptionKey), EncryptionKey), file: default));
+        RequireNone(await check.RunAsync(archive, codec, group, cancellationToken).ConfigureAwait(false));
     }
 
     private void RequireFileInCI()

@@ -18,7 +18,7 @@ public sealed class HealthAgreementTests
     {
         using var directory = new TemporaryDirectory();
         await File.WriteAllTextAsync(directory["file"], string.Empty);
-        string[] backup = failsBackups ? [$"Backup:Directory={directory["file", "backups"]}"] : [];
+        string[] backup = failsBackups ? [$"Backup:Url={directory["file", "backups"]}"] : [];
         var server = $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         var builder = TestApplication.CreateBuilder(
             "Development", ["ServerId=n1", server, $"Storage:Directory={directory["data"]}", .. backup]);

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
+using Raft.Backups.Stores;
 using Raft.Hosting;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
@@ -144,8 +145,8 @@ public sealed class BackupScheduleTests : IDisposable
     public async Task Backups_continue_while_the_leader_has_no_running_server_of_another_group()
     {
         var ports = HostGroup.FreePorts(3);
-        await using RaftRuntime first = Start(ports, 0, "directory = \"\""), second = Start(ports, 1, "directory = \"\"");
-        await using var third = Start(ports, 2, "directory = \"\"");
+        await using RaftRuntime first = Start(ports, 0, "url = \"\""), second = Start(ports, 1, "url = \"\"");
+        await using var third = Start(ports, 2, "url = \"\"");
         await first.Locks.AddAsync("counter", 1);
         var diary = first.GetClient("diary");
         await diary.ApplyAsync(new byte[1]);
@@ -154,7 +155,8 @@ public sealed class BackupScheduleTests : IDisposable
         await leader.GetServer("locks").Ask<ShutdownComplete>(new Shutdown(), Store.WaitTimeout);
 
         var settings = new BackupSettings(Backups, TimeSpan.FromHours(1), 1, ["diary", "locks"]);
-        new BackupSchedule(leader.ActorSystem, leader.GetServer("diary"), leader.Backups, settings).Start();
+        using var store = new EncodedStore(new FolderStore(Backups), ObjectCodec.Unencrypted);
+        new BackupSchedule(leader.ActorSystem, leader.GetServer("diary"), leader.Backups, store, settings).Start();
 
         await WaitAsync(() => Task.FromResult(Directory.Exists(Backups) && Archives().Length == 1));
     }
@@ -172,6 +174,9 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Theory]
+    [InlineData("directory = backups", "raft.backup.directory has been replaced by raft.backup.url")]
+    [InlineData("encryption-key { first = abc }", "raft.backup.encryption-key")]
+    [InlineData("encryption-key = [abc]", "raft.backup.encryption-key")]
     [InlineData("keep = 0", "raft.backup.keep")]
     [InlineData("interval = 10ms", "raft.backup.interval")]
     [InlineData("except-groups = dairy", "raft.backup.except-groups")]
@@ -234,7 +239,7 @@ public sealed class BackupScheduleTests : IDisposable
               server-id = n{{server}}
               servers = [{{string.Join(',', ports.Select(static (port, id) => ServerOf(id, port)))}}]
               storage.directory = {{HoconText.Quote(_directory[$"n{server}"])}}
-              backup.directory = {{HoconText.Quote(Backups)}}
+              backup.url = {{HoconText.Quote(Backups)}}
               backup { {{backup}} }
             }
             """));

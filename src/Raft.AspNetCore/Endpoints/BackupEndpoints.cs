@@ -70,7 +70,7 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
         // response short; otherwise a client such as curl would report success.
         try
         {
-            await client.WriteAsync(context.Response.Body, options, context.RequestAborted);
+            await client.WriteAsync(new ArchiveWriter(context.Response.Body), options, context.RequestAborted);
         }
         catch (BackupException failure) when (!context.Response.HasStarted)
         {

@@ -8,7 +8,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// <summary>Serves selected sections of an actor system's configuration at <c>/settings</c>.</summary>
 internal static class SettingsEndpoint
 {
-    private static readonly string[] Secrets = ["password", "token", "secret", "connection-string"];
+    private static readonly string[] Secrets = ["password", "token", "secret", "connection-string", "encryption-key"];
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, ActorSystem> resolve, params string[] sections) =>
         routes.WithRequiredRole(Role.Operate, Role.Operate).MapGet("/settings", context =>

@@ -1,22 +1,32 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Backups.Stores;
 
 namespace Raft.Backups;
 
 /// <summary>
 /// Backs up and restores everything that a cluster holds, while it runs: groups, dictionaries, locks, entities and partitioned
 /// state (docs/operations/backup.md). Inject it, or use <c>RaftRuntime.Backups</c>, in a server or a client. Thread-safe.
+/// Backups are compressed, and encrypted if <c>raft.backup.encryption-key</c> is set.
 /// </summary>
 /// <example><code>await backups.WriteAsync("/backups/monday.raftbackup");</code></example>
 public sealed class BackupClient
 {
     private readonly ImmutableArray<GroupBackup> _groups;
 
+    // Null for a client that writes backups as POST /backup sends them: neither compressed nor encrypted.
+    private readonly ObjectCodec? _codec;
+
     // Entities come last. A restore locks them first, so the application finds them unavailable until everything is restored.
-    internal BackupClient(IEnumerable<GroupBackup> groups) =>
+    internal BackupClient(IEnumerable<GroupBackup> groups, ObjectCodec? codec = null)
+    {
         _groups = [.. groups.OrderBy(static group => group.Kind == BackupGroupKind.Entities)];
+        _codec = codec;
+    }
 
     internal ImmutableArray<GroupBackup> Groups => _groups;
+
+    private ObjectCodec Codec => _codec ?? ObjectCodec.Unencrypted;
 
     private ClientEnvironment Environment =>
         _groups is [var first, ..] ? first.Client.Environment : throw new BackupException("the cluster has no groups");
@@ -25,18 +35,22 @@ public sealed class BackupClient
     /// <param name="archive">The stream, positioned at the start of the archive.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The archive's contents.</returns>
-    /// <exception cref="InvalidDataException">The archive is truncated or damaged, or has an unknown format.</exception>
-    public static async Task<BackupManifest> VerifyAsync(Stream archive, CancellationToken cancellationToken = default)
+    /// <exception cref="InvalidDataException">The archive is truncated, damaged or encrypted, or has an unknown format.</exception>
+    public static Task<BackupManifest> VerifyAsync(Stream archive, CancellationToken cancellationToken = default) =>
+        VerifyWithAsync(ObjectCodec.Unencrypted, archive, cancellationToken);
+
+    /// <summary>Reads a whole encrypted backup, and verifies that it was written with a key. It needs no cluster.</summary>
+    /// <param name="archive">The stream, positioned at the start of the backup.</param>
+    /// <param name="encryptionKey">One or more keys, written as in <c>raft.backup.encryption-key</c>.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <returns>The backup's contents.</returns>
+    /// <exception cref="RaftConfigurationException">A key is malformed.</exception>
+    /// <exception cref="InvalidDataException">The backup is truncated, damaged, or not encrypted with one of the keys.</exception>
+    public static Task<BackupManifest> VerifyEncryptedAsync(
+        Stream archive, string encryptionKey, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(archive);
-        try
-        {
-            return await new ArchiveReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (BackupException failed)
-        {
-            throw new InvalidDataException($"the archive is incomplete, because its backup failed: {failed.Message}", failed);
-        }
+        ArgumentNullException.ThrowIfNull(encryptionKey);
+        return VerifyWithAsync(new(EncryptionKeys.Parse(nameof(encryptionKey), encryptionKey)), archive, cancellationToken);
     }
 
     /// <summary>Writes a backup to a new file, which gets its name only when it is complete and durable.</summary>
@@ -50,7 +64,7 @@ public sealed class BackupClient
         string path, BackupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return ArchiveWriter.WriteFileAsync(path, archive => WriteAsync(archive, options ?? new(), cancellationToken));
+        return ArchiveWriter.WriteFileAsync(path, Codec, archive => WriteAsync(archive, options ?? new(), cancellationToken));
     }
 
     /// <summary>
@@ -64,11 +78,16 @@ public sealed class BackupClient
     /// <exception cref="BackupException">
     /// A group is unknown, stays unavailable, or keeps its own state on disk. Discard what was written; it cannot be restored.
     /// </exception>
-    public Task<BackupManifest> WriteAsync(
+    public async Task<BackupManifest> WriteAsync(
         Stream archive, BackupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(archive);
-        return WriteAsync(new ArchiveWriter(archive), options ?? new(), cancellationToken);
+        BackupManifest manifest = null!;
+        await (_codec?.EncodeAsync(archive, WriteToAsync, cancellationToken) ?? WriteToAsync(archive)).ConfigureAwait(false);
+        return manifest;
+
+        async Task WriteToAsync(Stream output) =>
+            manifest = await WriteAsync(new ArchiveWriter(output), options ?? new(), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -81,7 +100,9 @@ public sealed class BackupClient
     /// <param name="cancellationToken">Interrupts the restore.</param>
     /// <returns>The groups and parts that were restored, or that a dry run would restore.</returns>
     /// <exception cref="ArgumentException">The stream is not seekable.</exception>
-    /// <exception cref="InvalidDataException">The archive is truncated or damaged. Nothing has changed.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The archive is truncated or damaged, or does not match <c>raft.backup.encryption-key</c>. Nothing has changed.
+    /// </exception>
     /// <exception cref="BackupException">
     /// The cluster does not fit the archive, or failed. <see cref="BackupException.Outcome"/> tells whether anything has changed.
     /// </exception>
@@ -93,13 +114,22 @@ public sealed class BackupClient
             ? archive.Position
             : throw new ArgumentException(
                 "The archive is verified first, so it must be seekable; copy it to a file.", nameof(archive));
-        var manifest = await VerifyAsync(archive, cancellationToken).ConfigureAwait(false);
-        return await RestoreAsync(manifest, Rewind, options ?? new(), cancellationToken).ConfigureAwait(false);
+        var manifest = await VerifyWithAsync(Codec, archive, cancellationToken).ConfigureAwait(false);
+        Stream? pass = null;
+        try
+        {
+            return await RestoreAsync(manifest, Rewind, options ?? new(), cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            pass?.Dispose();
+        }
 
         Stream Rewind()
         {
+            pass?.Dispose();
             archive.Position = start;
-            return archive;
+            return pass = Codec.DecodeBackup(archive);
         }
     }
 
@@ -120,6 +150,28 @@ public sealed class BackupClient
         var groups = Select(options);
         await Task.WhenAll(groups.Select(new ErasureRun(options.RetryTimeout, cancellationToken).RunAsync)).ConfigureAwait(false);
         return [.. groups.Select(static group => group.Name)];
+    }
+
+    /// <summary>Verifies a backup as it is stored, encoded or not.</summary>
+    internal static async Task<BackupManifest> VerifyWithAsync(
+        ObjectCodec codec, Stream archive, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(archive);
+        using var decoded = codec.DecodeBackup(archive);
+        return await VerifyDecodedAsync(decoded, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Verifies the records of a backup.</summary>
+    internal static async Task<BackupManifest> VerifyDecodedAsync(Stream archive, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await new ArchiveReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (BackupException failed)
+        {
+            throw new InvalidDataException($"the archive is incomplete, because its backup failed: {failed.Message}", failed);
+        }
     }
 
     /// <summary>Returns whether a restore may read the archive a second time, because entities are not staged.</summary>

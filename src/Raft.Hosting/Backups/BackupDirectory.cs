@@ -2,49 +2,81 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Event;
-using Raft.Actors.Storage.Files;
+using Raft.Backups.Stores;
 
 namespace Raft.Backups;
 
-/// <summary>The scheduled backups of one cluster, in a directory that may hold those of others too.</summary>
-/// <param name="directory">The directory's full path.</param>
+/// <summary>
+/// The scheduled backups of one cluster, at the top of a store that may hold those of others too. Its methods use the listing
+/// of the last <see cref="RefreshAsync"/>.
+/// </summary>
+/// <param name="store">The store, which decodes what it reads.</param>
 /// <param name="identities">The identity of each group, by its name.</param>
-/// <param name="log">Receives a warning for each invalid archive.</param>
-internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<string, string> identities, ILoggingAdapter log)
+/// <param name="log">Receives a warning for each invalid backup.</param>
+internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<string, string> identities, ILoggingAdapter log)
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
     private const string WaitingExtension = ".waiting";
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ReadRetryDelay = TimeSpan.FromMinutes(5);
 
     // The end of this cluster's file names. It depends on every group's identity, so the backups of a group that was lost are
     // never deleted in favour of its empty successor's.
     private readonly string _suffix = SuffixOf(identities.Values);
 
-    // The manifest of each file that has been read; null if the file is invalid.
-    private readonly Dictionary<Entry, BackupManifest?> _verified = [];
+    // The outcome for each file that has been read.
+    private readonly Dictionary<Entry, Verdict> _verified = [];
 
     // Whether the files with another ending are from before a release that only added groups.
     private readonly Dictionary<string, bool> _isEarlierRelease = [];
 
-    /// <summary>Returns the path of a new backup, and deletes the leftovers of earlier attempts.</summary>
-    public string Prepare(DateTimeOffset now)
+    private List<Entry> _newestFirst = [];
+    private DateTimeOffset _listedAt;
+
+    /// <summary>The time of the newest backup that is not known to be invalid. This reads none.</summary>
+    public DateTimeOffset? Newest => Select(_suffix).Find(MayBeValid)?.Time;
+
+    /// <summary>A group of the newest backup that no majority has confirmed, as far as it was verified.</summary>
+    public BackupGroup? Doubtful => Select(_suffix).Find(MayBeValid) is { } newest ? FindDoubtful(newest) : null;
+
+    /// <summary>Returns the key of a new backup.</summary>
+    public string KeyAt(DateTimeOffset time) => time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture) + _suffix;
+
+    /// <summary>Lists the store. Files of the future come from a clock that was wrong, and must not count.</summary>
+    public async Task RefreshAsync(DateTimeOffset now, CancellationToken cancellationToken)
     {
-        // Any partial file was left by a crash, or belongs to a former leader that is giving up.
-        Array.ForEach(Directory.GetFiles(directory, ArchiveWriter.PartialPathOf($"*{_suffix}", "*")), File.Delete);
-        return PathAt(now);
+        var files = new List<Entry>();
+        foreach (var file in await store.ListAsync(string.Empty, cancellationToken).ConfigureAwait(false))
+        {
+            var hasTime = DateTimeOffset.TryParseExact(
+                file.Name.Split('-')[0], TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
+            if (hasTime && time <= now + MaxClockSkew && !file.IsFolder)
+            {
+                files.Add(new Entry(file.Name, time, file.Bytes));
+            }
+        }
+
+        _newestFirst = [.. files.OrderByDescending(static file => file.Time)];
+        _listedAt = now;
+        foreach (var (file, verdict) in _verified.ToList())
+        {
+            if (!files.Contains(file) || (now - verdict.InterruptedAt)?.Duration() >= ReadRetryDelay)
+            {
+                _verified.Remove(file);
+            }
+        }
     }
 
-    /// <summary>Returns the time of the newest backup that is not known to be invalid, without reading any.</summary>
-    public DateTimeOffset? FindNewest(DateTimeOffset now) => List(_suffix, now).Find(MayBeValid)?.Time;
-
-    /// <summary>Returns whether a file has been read and found invalid.</summary>
-    public bool IsInvalid(string path) => _verified.Any(file => file.Key.Path == path && file.Value is null);
+    /// <summary>Reads a backup unless that has been done, and returns why it is invalid; null if it is valid.</summary>
+    public async Task<string?> FindProblemAsync(string key, CancellationToken cancellationToken) =>
+        _newestFirst.Find(file => file.Key == key) is { } listed
+            ? (await VerifyOnceAsync(listed, cancellationToken).ConfigureAwait(false)).Problem
+            : "the store does not list it";
 
     /// <summary>Deletes the backups beyond a number, but only after a newer one has been read and found valid.</summary>
-    public async Task PruneAsync(int keep, DateTimeOffset now, CancellationToken cancellationToken)
+    public async Task PruneAsync(int keep, CancellationToken cancellationToken)
     {
-        var all = List(ArchiveFormat.Extension, now);
-        var files = await SelectOwnAsync(all, cancellationToken).ConfigureAwait(false);
+        var files = await SelectOwnAsync(Select(ArchiveFormat.Extension), cancellationToken).ConfigureAwait(false);
         if (await FindValidAsync(files, cancellationToken).ConfigureAwait(false) is not { } newest)
         {
             return;
@@ -52,64 +84,78 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
 
         var oldestKept = files.Where(MayBeValid).Take(keep).Last();
 
-        // A long dispute between replicas must not rotate the last backup from before it away.
+        // A long dispute between replicas must not rotate the last backup from before it away. While a backup cannot be read,
+        // it may be that one.
         var confirmed = await FindValidAsync(files, cancellationToken, skipsDoubtful: true).ConfigureAwait(false);
-        var expired = files.Where(file => file.Time < oldestKept.Time && file != confirmed);
-        var markers = newest.Suffix == _suffix ? List(_suffix + WaitingExtension, now) : [];
-        foreach (var file in expired.Concat(markers))
+        var expired = files.Where(file => file.Time < oldestKept.Time && file != confirmed && !MayBeLastConfirmed(file));
+        var markers = newest.Suffix == _suffix ? Select(_suffix + WaitingExtension) : [];
+        foreach (var file in expired.Concat(markers).ToList())
         {
-            File.Delete(file.Path);
+            await store.DeleteAsync(file.Key, cancellationToken).ConfigureAwait(false);
+            _newestFirst.Remove(file);
         }
 
-        foreach (var deleted in _verified.Keys.Except(all).ToList())
-        {
-            _verified.Remove(deleted);
-        }
+        bool MayBeLastConfirmed(Entry file) => IsUndecided(file) && (confirmed is null || file.Time > confirmed.Time);
     }
 
     /// <summary>
     /// Returns whether the first backup must wait. A group that replaces a lost one is empty at first, and its backup must not
     /// become the newest before the restore. A release that only adds or removes groups has lost nothing, and does not wait.
     /// </summary>
-    public async Task<bool> MayAwaitRestoreAsync(TimeSpan interval, DateTimeOffset now, CancellationToken cancellationToken)
+    public async Task<bool> MayAwaitRestoreAsync(TimeSpan interval, CancellationToken cancellationToken)
     {
-        if (await FindValidAsync(List(ArchiveFormat.Extension, now), cancellationToken).ConfigureAwait(false) is not { } newest)
+        if (!await MayHavePredecessorAsync(cancellationToken).ConfigureAwait(false))
         {
             return false;
         }
 
-        var shared = _verified[newest]!.Groups.Where(group => identities.ContainsKey(group.Name)).ToList();
-        if (shared.Count > 0 && shared.TrueForAll(group => identities[group.Name] == group.Identity))
+        // An empty object records when the wait began, because deployments may be more frequent than the interval.
+        if (Select(_suffix + WaitingExtension) is [.., var first])
         {
-            return false;
+            return _listedAt - first.Time < interval;
         }
 
-        // An empty file records when the wait began, because deployments may be more frequent than the interval.
-        if (List(_suffix + WaitingExtension, now) is [.., var first])
-        {
-            return now - first.Time < interval;
-        }
-
-        PrivateFiles.Create(PathAt(now) + WaitingExtension).Dispose();
+        await store.PutAsync(KeyAt(_listedAt) + WaitingExtension, static _ => Task.CompletedTask, cancellationToken)
+            .ConfigureAwait(false);
         return true;
     }
-
-    /// <summary>Returns a group of the newest backup that no majority has confirmed, as far as it was verified.</summary>
-    public BackupGroup? FindDoubtful(DateTimeOffset now) =>
-        List(_suffix, now).Find(MayBeValid) is { } newest ? FindDoubtful(newest) : null;
-
-    private BackupGroup? FindDoubtful(Entry file) =>
-        _verified.GetValueOrDefault(file)?.Groups.FirstOrDefault(static group => group.IsDoubtful);
 
     private static string SuffixOf(IEnumerable<string> identities) => $"-{HashOf(identities)}{ArchiveFormat.Extension}";
 
     private static string HashOf(IEnumerable<string> identities) => Convert.ToHexStringLower(
         SHA256.HashData(Encoding.ASCII.GetBytes(string.Concat(identities.Order(StringComparer.Ordinal)))), 0, 8);
 
-    private string PathAt(DateTimeOffset time) =>
-        Path.Combine(directory, time.ToString(TimeFormat, CultureInfo.InvariantCulture) + _suffix);
+    private async Task<bool> MayHavePredecessorAsync(CancellationToken cancellationToken)
+    {
+        foreach (var file in Select(ArchiveFormat.Extension))
+        {
+            var verdict = await VerifyOnceAsync(file, cancellationToken).ConfigureAwait(false);
+            if (verdict.Manifest is { } manifest)
+            {
+                var shared = manifest.Groups.Where(group => identities.ContainsKey(group.Name)).ToList();
+                return shared.Count == 0 || shared.Exists(group => identities[group.Name] != group.Identity);
+            }
 
-    private bool MayBeValid(Entry file) => _verified.TryGetValue(file, out var manifest) ? manifest is not null : file.Bytes > 0;
+            // A new cluster may lack its predecessor's key, so here only the name can tell.
+            if (!verdict.IsDecided)
+            {
+                return file.Suffix != _suffix;
+            }
+        }
+
+        return false;
+    }
+
+    private BackupGroup? FindDoubtful(Entry file) =>
+        _verified.GetValueOrDefault(file)?.Manifest?.Groups.FirstOrDefault(static group => group.IsDoubtful);
+
+    private bool MayBeValid(Entry file) =>
+        _verified.TryGetValue(file, out var verdict) ? verdict.Manifest is not null : file.Bytes > 0;
+
+    private bool IsUndecided(Entry file) => _verified.GetValueOrDefault(file) is { IsDecided: false };
+
+    private List<Entry> Select(string ending) =>
+        _newestFirst.FindAll(file => file.Key.EndsWith(ending, StringComparison.Ordinal));
 
     /// <summary>
     /// Selects the files that a new backup supersedes. Those with a group that was replaced or removed are its last copy.
@@ -121,9 +167,9 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
         {
             if (await FindValidAsync([.. series], cancellationToken).ConfigureAwait(false) is { } valid)
             {
-                _isEarlierRelease[series.Key] =
-                    _verified[valid]!.Groups.All(group => identities.GetValueOrDefault(group.Name) == group.Identity)
-                    && series.Key == SuffixOf(_verified[valid]!.Groups.Select(static group => group.Identity));
+                var groups = _verified[valid].Manifest!.Groups;
+                _isEarlierRelease[series.Key] = groups.All(group => identities.GetValueOrDefault(group.Name) == group.Identity)
+                    && series.Key == SuffixOf(groups.Select(static group => group.Identity));
             }
         }
 
@@ -134,12 +180,8 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
     {
         foreach (var file in files)
         {
-            if (!_verified.ContainsKey(file))
-            {
-                _verified[file] = await VerifyAsync(file.Path, cancellationToken).ConfigureAwait(false);
-            }
-
-            if (MayBeValid(file) && !(skipsDoubtful && FindDoubtful(file) is not null))
+            var verdict = await VerifyOnceAsync(file, cancellationToken).ConfigureAwait(false);
+            if (verdict.Manifest is not null && !(skipsDoubtful && FindDoubtful(file) is not null))
             {
                 return file;
             }
@@ -148,39 +190,36 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
         return null;
     }
 
-    private async Task<BackupManifest?> VerifyAsync(string path, CancellationToken cancellationToken)
+    private async Task<Verdict> VerifyOnceAsync(Entry file, CancellationToken cancellationToken)
     {
+        if (_verified.TryGetValue(file, out var known))
+        {
+            return known;
+        }
+
         try
         {
-            using var archive = File.OpenRead(path);
-            return await BackupClient.VerifyAsync(archive, cancellationToken).ConfigureAwait(false);
+            using var backup = await store.OpenAsync(file.Key, cancellationToken).ConfigureAwait(false);
+            var manifest = await BackupClient.VerifyDecodedAsync(backup, cancellationToken).ConfigureAwait(false);
+            return _verified[file] = new Verdict(manifest, Problem: null, IsDecided: true, InterruptedAt: null);
         }
-        catch (Exception failure) when (failure is InvalidDataException or IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is InvalidDataException or IOException)
         {
-            log.Warning("Failed to verify {Path}, so it does not count as a backup: {Reason}", path, failure.Message);
-            return null;
+            log.Warning("Failed to verify {Path}, so it does not count as a backup: {Reason}", file.Key, failure.Message);
+            var isInterrupted = failure is IOException;
+            var isDecided = !isInterrupted && !ObjectCodec.IsKeyMismatch(failure);
+            return _verified[file] = new Verdict(Manifest: null, failure.Message, isDecided, isInterrupted ? _listedAt : null);
         }
     }
 
-    /// <summary>Lists files, newest first. Those of the future come from a clock that was wrong, and must not count.</summary>
-    private List<Entry> List(string ending, DateTimeOffset now)
+    private sealed record Entry(string Key, DateTimeOffset Time, long Bytes)
     {
-        var files = new List<Entry>();
-        foreach (var file in PrivateFiles.CreateRoot(directory).GetFiles($"*{ending}"))
-        {
-            var hasTime = DateTimeOffset.TryParseExact(
-                file.Name.Split('-')[0], TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
-            if (hasTime && time <= now + MaxClockSkew && file.Exists)
-            {
-                files.Add(new Entry(file.FullName, time, file.Length, file.LastWriteTimeUtc));
-            }
-        }
-
-        return [.. files.OrderByDescending(static file => file.Time)];
+        public string Suffix => Key[Key.LastIndexOf('-')..];
     }
 
-    private sealed record Entry(string Path, DateTimeOffset Time, long Bytes, DateTime ModifiedAt)
-    {
-        public string Suffix => Path[Path.LastIndexOf('-')..];
-    }
+    /// <param name="Manifest">The manifest of a valid backup.</param>
+    /// <param name="Problem">Why there is no manifest.</param>
+    /// <param name="IsDecided">False if the backup may be intact, because the store failed or a key is missing.</param>
+    /// <param name="InterruptedAt">When the store failed. Such a backup is read again later.</param>
+    private sealed record Verdict(BackupManifest? Manifest, string? Problem, bool IsDecided, DateTimeOffset? InterruptedAt);
 }

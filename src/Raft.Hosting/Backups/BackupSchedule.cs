@@ -1,28 +1,35 @@
 using System.Diagnostics.Metrics;
 using Akka.Event;
 using Raft.Actors.Servers.Health;
+using Raft.Backups.Stores;
 
 namespace Raft.Backups;
 
 /// <summary>
-/// Writes backups to a directory at an interval, while this server leads the first group (docs/operations/backup.md). The files
-/// are the only record of earlier backups, so the schedule survives restarts and, with a shared directory, changes of leader.
+/// Writes backups to a store at an interval, while this server leads the first group (docs/operations/backup.md). The objects
+/// are the only record of earlier backups, so the schedule survives restarts and, with a shared store, changes of leader.
 /// </summary>
 /// <param name="system">The servers' actor system.</param>
 /// <param name="server">This process's server of the first group that is backed up.</param>
 /// <param name="client">Writes the backups.</param>
+/// <param name="store">The store, which encodes what it writes.</param>
 /// <param name="settings">The settings.</param>
-internal sealed class BackupSchedule(ActorSystem system, IActorRef server, BackupClient client, BackupSettings settings)
+internal sealed class BackupSchedule(
+    ActorSystem system, IActorRef server, BackupClient client, IObjectStore store, BackupSettings settings)
 {
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxListDelay = TimeSpan.FromMinutes(5);
 
-    private readonly string _directory = Path.GetFullPath(settings.Directory);
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(BackupSchedule));
     private BackupDirectory? _files;
     private volatile Observation _observed = new(IsLeader: false, Newest: null, Failure: null);
 
-    private TimeSpan PollInterval => settings.Interval / 4 < MaxPollInterval ? settings.Interval / 4 : MaxPollInterval;
+    // A bucket charges for each listing, so the delay between two doubles, until the role changes or a backup is written.
+    private TimeSpan _listDelay;
+    private DateTimeOffset _listedAt;
+
+    private TimeSpan PollInterval => Min(settings.Interval / 4, MaxPollInterval);
 
     private TimeSpan? Age => DateTimeOffset.UtcNow - _observed.Newest;
 
@@ -34,7 +41,7 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
             "raft.backup.age",
             () => age() is { } known ? [new Measurement<double>(known.TotalSeconds)] : Array.Empty<Measurement<double>>(),
             "s",
-            "Time since the newest complete backup in this server's raft.backup.directory began; absent if there is none.");
+            "Time since the newest complete backup in this server's raft.backup.url began; absent if there is none.");
         meter.CreateObservableGauge(
             "raft.backup.interval", () => interval.TotalSeconds, "s", "The value of raft.backup.interval.");
         return meter;
@@ -59,13 +66,14 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         system.RegisterOnTermination(stopping.Cancel);
     }
 
-    // Only the leader judges, because the other servers' directories may be their own, and then have no recent backup.
+    // Only the leader judges, because the other servers' folders may be their own, and then have no recent backup.
     private string? FindProblem() => _observed switch
     {
         { IsLeader: false } => null,
-        { Failure: { } failure } => $"the last backup to {_directory} failed: {failure}",
-        { Newest: null } => $"{_directory} has no backup of this cluster yet; if it has others, the first waits an interval",
-        { Newest: { } newest } when Age > 2 * settings.Interval => $"the newest backup in {_directory} is from {newest:u}",
+        { Failure: { } failure } => $"the last backup to {store.Location} failed: {failure}",
+        { Newest: null } =>
+            $"{store.Location} has no backup of this cluster yet; if it has others, the first waits an interval",
+        { Newest: { } newest } when Age > 2 * settings.Interval => $"the newest backup in {store.Location} is from {newest:u}",
         { Doubtful: { } group } => $"the newest backup of group '{group.Name}' is unconfirmed: {group.Unconfirmed}",
         _ => null,
     };
@@ -94,14 +102,27 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
     private async Task PollAsync(DateTimeOffset failedAt, CancellationToken stopping)
     {
         var status = await GetStatusAsync(server, stopping).ConfigureAwait(false);
-        _observed = _observed with { IsLeader = status is null ? _observed.IsLeader : status.Role == RaftRole.Leader };
+        if (status is not null && status.Role == RaftRole.Leader != _observed.IsLeader)
+        {
+            _observed = _observed with { IsLeader = !_observed.IsLeader };
+            _listDelay = TimeSpan.Zero;
+        }
+
         if (status is null || (_files ??= await TryIdentifyAsync(stopping).ConfigureAwait(false)) is not { } files)
         {
             return;
         }
 
         var now = DateTimeOffset.UtcNow;
-        _observed = _observed with { Newest = files.FindNewest(now) };
+        if (!IsListingDue(now))
+        {
+            return;
+        }
+
+        _listedAt = now;
+        _listDelay = Min(2 * _listDelay + PollInterval, Min(settings.Interval / 4, MaxListDelay));
+        await files.RefreshAsync(now, stopping).ConfigureAwait(false);
+        _observed = _observed with { Newest = files.Newest };
         if (!_observed.IsLeader)
         {
             return;
@@ -116,19 +137,24 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         }
 
         var mayAwaitRestore = _observed.Newest is null
-            && await files.MayAwaitRestoreAsync(settings.Interval, now, stopping).ConfigureAwait(false);
-        var retryDelay = settings.Interval < MaxRetryDelay ? settings.Interval : MaxRetryDelay;
-        if (!mayAwaitRestore && (now - failedAt).Duration() >= retryDelay)
+            && await files.MayAwaitRestoreAsync(settings.Interval, stopping).ConfigureAwait(false);
+        if (!mayAwaitRestore && (now - failedAt).Duration() >= Min(settings.Interval, MaxRetryDelay))
         {
             await WriteAsync(files, stopping).ConfigureAwait(false);
         }
+    }
+
+    private bool IsListingDue(DateTimeOffset now)
+    {
+        var nextBackup = _observed.Newest + settings.Interval;
+        return (now - _listedAt).Duration() >= _listDelay || (_listedAt < nextBackup && nextBackup <= now);
     }
 
     private void Report(string? failure)
     {
         if (failure is not null && failure != _observed.Failure)
         {
-            _log.Error("Failed to write a scheduled backup to {Directory}: {Reason}", _directory, failure);
+            _log.Error("Failed to write a scheduled backup to {Directory}: {Reason}", store.Location, failure);
         }
 
         _observed = _observed with { Failure = failure };
@@ -140,15 +166,14 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         string? failure = null;
         try
         {
-            await files.PruneAsync(settings.Keep, DateTimeOffset.UtcNow, stopping).ConfigureAwait(false);
+            await files.PruneAsync(settings.Keep, stopping).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (IOException exception)
         {
             failure = $"an old backup cannot be deleted: {exception.Message}";
         }
 
-        var now = DateTimeOffset.UtcNow;
-        _observed = _observed with { Newest = files.FindNewest(now), Doubtful = files.FindDoubtful(now) };
+        _observed = _observed with { Newest = files.Newest, Doubtful = files.Doubtful };
         return failure;
     }
 
@@ -174,33 +199,45 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         }
 
         _observed = _observed with { Failure = null };
-        return new BackupDirectory(_directory, identities, _log);
+        return new BackupDirectory(store, identities, _log);
     }
 
     private async Task WriteAsync(BackupDirectory files, CancellationToken stopping)
     {
-        var path = files.Prepare(DateTimeOffset.UtcNow);
+        var key = files.KeyAt(DateTimeOffset.UtcNow);
+        var path = $"{key} in {store.Location}";
         using var leading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var writing = client.WriteAsync(path, new BackupOptions { Groups = settings.Groups }, leading.Token);
+        var options = new BackupOptions { Groups = settings.Groups };
+        BackupManifest manifest = null!;
+        var writing = store.PutAsync(
+            key,
+            async output =>
+                manifest = await client.WriteAsync(new ArchiveWriter(output), options, leading.Token).ConfigureAwait(false),
+            leading.Token);
         while (await Task.WhenAny(writing, Task.Delay(PollInterval, CancellationToken.None)).ConfigureAwait(false) != writing)
         {
             if (await GetStatusAsync(server, CancellationToken.None).ConfigureAwait(false) is { Role: not RaftRole.Leader })
             {
                 _log.Info("Cancelled the scheduled backup {Path}, because this server no longer leads", path);
                 await leading.CancelAsync().ConfigureAwait(false);
-                await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 return;
             }
         }
 
-        var manifest = await writing.ConfigureAwait(false);
+        await writing.ConfigureAwait(false);
         _log.Info("Wrote the backup {Path} with {Bytes} bytes", path, manifest.Groups.Sum(static group => group.Bytes));
-        Report(await TryPruneAsync(files, stopping).ConfigureAwait(false));
-        if (files.IsInvalid(path))
+        _listDelay = TimeSpan.Zero;
+        await files.RefreshAsync(DateTimeOffset.UtcNow, stopping).ConfigureAwait(false);
+        if (await files.FindProblemAsync(key, stopping).ConfigureAwait(false) is { } problem)
         {
-            throw new IOException($"{path} could not be read back; check the volume");
+            throw new IOException($"{key} could not be read back: {problem}");
         }
+
+        Report(await TryPruneAsync(files, stopping).ConfigureAwait(false));
     }
+
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     private static async Task<RaftStatus?> GetStatusAsync(IActorRef server, CancellationToken cancellationToken)
     {

@@ -55,7 +55,7 @@ internal sealed partial class SectionReader(
         "remoting.transport" or "tls.clients" or "tls.default-role" or "tls.identities" => SettingType.Choice,
         "object-formats" => SettingType.Choices,
         "inbound-filter.serializers" or "types" => SettingType.List,
-        "backup.except-groups" => SettingType.Names,
+        "backup.except-groups" or "backup.encryption-key" => SettingType.Names,
         "node-mailbox.max-bytes" => SettingType.Size,
         _ when defaultValue.GetString() is "on" or "off" => SettingType.Boolean,
         _ when int.TryParse(defaultValue.GetString(), out _) => SettingType.Integer,
@@ -123,6 +123,12 @@ internal sealed partial class SectionReader(
         var lines = new List<string>();
         foreach (var child in Children(section))
         {
+            if (ConfigurationKeys.FindReplacement($"raft.{prefix}{child.Key.ToLowerInvariant()}") is { } replacement)
+            {
+                throw new RaftConfigurationException(
+                    $"{child.Path} has been replaced by {ToSectionPaths(replacement)}; rename it");
+            }
+
             var key = schema.Items.Keys.FirstOrDefault(candidate => HasKey(child, Pascal(candidate)))
                 ?? throw UnknownKey(child, schema.Items.Keys.Select(Pascal));
             var path = prefix + key;

@@ -1,4 +1,5 @@
 using Raft.Backups;
+using Raft.Backups.Stores;
 using Raft.Settings;
 using Raft.Tables.Outbox;
 using Raft.Tables.Releases;
@@ -23,9 +24,9 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
 
     /// <summary>Returns what this release cannot use in a group's data.</summary>
     /// <exception cref="InvalidDataException">The archive is damaged, or lacks a typed state machine of that name.</exception>
-    public async Task<List<string>> RunAsync(Stream archive, string name, CancellationToken cancellationToken)
+    public async Task<List<string>> RunAsync(Stream archive, ObjectCodec codec, string name, CancellationToken cancellationToken)
     {
-        var manifest = await new ArchiveReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
+        var manifest = await BackupClient.VerifyWithAsync(codec, archive, cancellationToken).ConfigureAwait(false);
         var group = manifest.Groups.FirstOrDefault(one => one.Name == name) ?? throw new InvalidDataException(
             $"the backup has no group '{name}'; pass one of {string.Join(", ", manifest.Groups.Select(static one => one.Name))}");
         var needed = group.Parts.Max(static part => (int?)part.Version);
@@ -35,7 +36,8 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
         }
 
         archive.Position = 0;
-        var reader = new ArchiveReader(archive);
+        using var decoded = codec.DecodeBackup(archive);
+        var reader = new ArchiveReader(decoded);
         foreach (var part in group.Parts.OrderBy(static part => part.Number))
         {
             if (await LoadAsync(reader.StateBlocksOfAsync(part, cancellationToken)).ConfigureAwait(false) is { } machine)

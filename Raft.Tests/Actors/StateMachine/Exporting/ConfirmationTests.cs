@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Backups;
+using Raft.Backups.Stores;
 using Raft.Simulation.Product;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
@@ -195,15 +196,16 @@ public sealed class ConfirmationTests
             archives.Add(await Archive.WriteAsync(cluster, [service], allowsStale: true));
         });
         using var directory = new TemporaryDirectory();
-        var files = new BackupDirectory(directory.Path, new Dictionary<string, string>(), NoLogger.Instance);
+        var files = new BackupDirectory(new FolderStore(directory.Path), new Dictionary<string, string>(), NoLogger.Instance);
         var now = DateTimeOffset.UnixEpoch.AddDays(9);
-        var paths = Enumerable.Range(0, 4).Select(day => files.Prepare(DateTimeOffset.UnixEpoch.AddDays(day))).ToList();
+        var paths = Enumerable.Range(0, 4).Select(day => directory[files.KeyAt(DateTimeOffset.UnixEpoch.AddDays(day))]).ToList();
         paths.ForEach(path => File.WriteAllBytes(path, archives[paths.IndexOf(path) / 2].Bytes));
 
-        await files.PruneAsync(keep: 1, now, default);
+        await files.RefreshAsync(now, default);
+        await files.PruneAsync(keep: 1, default);
 
         Assert.Equal([paths[1], paths[3]], Directory.GetFiles(directory.Path).Order(StringComparer.Ordinal));
-        Assert.Equal("ledger", files.FindDoubtful(now)?.Name);
+        Assert.Equal("ledger", files.Doubtful?.Name);
     }
 
     [Fact]

@@ -31,7 +31,7 @@
 - { name: Raft__Group, value: kv }
 {{- end }}
 {{- with .Values.backup }}{{ if .claim }}
-- { name: Raft__Backup__Directory, value: /backups }
+- { name: Raft__Backup__Url, value: /backups }
 - { name: Raft__Backup__Interval, value: {{ quote .interval }} }
 - { name: Raft__Backup__Keep, value: {{ quote .keep }} }
 {{- end }}{{ end }}

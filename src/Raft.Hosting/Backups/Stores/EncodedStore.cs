@@ -1,0 +1,20 @@
+namespace Raft.Backups.Stores;
+
+/// <summary>Compresses, and with a key encrypts, the objects of another store, which it owns.</summary>
+internal sealed class EncodedStore(IObjectStore inner, ObjectCodec codec) : IObjectStore
+{
+    public string Location => inner.Location;
+
+    public Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
+        inner.PutAsync(key, output => codec.EncodeAsync(output, write, cancellationToken), cancellationToken);
+
+    public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
+        codec.Decode(await inner.OpenAsync(key, cancellationToken).ConfigureAwait(false));
+
+    public Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken) =>
+        inner.ListAsync(folder, cancellationToken);
+
+    public Task DeleteAsync(string key, CancellationToken cancellationToken) => inner.DeleteAsync(key, cancellationToken);
+
+    public void Dispose() => inner.Dispose();
+}

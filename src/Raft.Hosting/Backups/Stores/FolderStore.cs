@@ -1,0 +1,277 @@
+using Raft.Actors.Storage.Files;
+
+namespace Raft.Backups.Stores;
+
+/// <summary>
+/// Keeps each object in a private file. Several processes may share the folder. An object is written as a partial file at the
+/// top, so that what a crash leaves behind is found without a walk through the tree.
+/// </summary>
+/// <param name="root">The folder's full path. It is created by the first write.</param>
+internal sealed class FolderStore(string root) : IObjectStore
+{
+    private const int MaxMoveAttempts = 10;
+    private const int MaxRememberedFolders = 1024;
+
+    // A backup writes at least once a minute. If a slower writer does lose its file, its write fails, and no object is harmed.
+    private static readonly TimeSpan AbandonedAfter = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(1);
+    private static readonly EnumerationOptions AnyDepth = new() { RecurseSubdirectories = true, AttributesToSkip = 0 };
+
+    // The folders whose own entries are known to be durable. It is also the lock for creating and removing folders.
+    private readonly HashSet<string> _durable = [];
+    private long _nextSweep = long.MinValue;
+
+    public string Location => root;
+
+    public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
+    {
+        var path = PathOf(key);
+        cancellationToken.ThrowIfCancellationRequested();
+        var isWriting = false;
+        try
+        {
+            CreateFolder(root);
+            DeleteAbandonedFiles();
+            await PartialFile.WriteAsync(Path.Combine(root, Path.GetFileName(path)), WriteAsync, Publish).ConfigureAwait(false);
+        }
+        catch (UnauthorizedAccessException denied) when (!isWriting)
+        {
+            throw Denied(denied);
+        }
+
+        async Task WriteAsync(Stream file)
+        {
+            isWriting = true;
+            await write(file).ConfigureAwait(false);
+            isWriting = false;
+        }
+
+        void Publish(string partial)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            Move(partial, path);
+        }
+    }
+
+    public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
+    {
+        var path = PathOf(key);
+        return RunAsync<Stream>(
+            () =>
+            {
+                try
+                {
+                    // Windows would otherwise refuse to delete or replace a file while it is being read.
+                    return new FileStream(
+                        path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 0, FileOptions.SequentialScan);
+                }
+                catch (Exception failure) when (IsMissing(failure) || Directory.Exists(path))
+                {
+                    throw new FileNotFoundException($"{path} does not exist", path, failure);
+                }
+            },
+            cancellationToken);
+    }
+
+    public Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken)
+    {
+        var path = folder.Length == 0 ? root : PathOf(folder);
+        return RunAsync(() => ObjectKeys.ToListing(ListEntries(path).SelectMany(Describe)), cancellationToken);
+    }
+
+    public Task DeleteAsync(string key, CancellationToken cancellationToken)
+    {
+        var path = PathOf(key);
+        return RunAsync(() => Delete(path), cancellationToken);
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private static bool IsMissing(Exception failure) => failure is FileNotFoundException or DirectoryNotFoundException;
+
+    // A crash may leave a folder without objects, and a bucket would not show such a one.
+    private static IEnumerable<StoredObject> Describe(FileSystemInfo entry)
+    {
+        try
+        {
+            return entry switch
+            {
+                FileInfo { Exists: true } file => [new(file.Name, file.Length, IsFolder: false)],
+                DirectoryInfo folder when folder.EnumerateFiles("*", AnyDepth).Any() => [new(folder.Name, 0, IsFolder: true)],
+                _ => [],
+            };
+        }
+        catch (Exception failure) when (IsMissing(failure))
+        {
+            // It was deleted during the listing.
+            return [];
+        }
+    }
+
+    private Task<T> RunAsync<T>(Func<T> operation, CancellationToken cancellationToken) => Task.Run(
+        () =>
+        {
+            try
+            {
+                return operation();
+            }
+            catch (UnauthorizedAccessException denied)
+            {
+                throw Denied(denied);
+            }
+        },
+        cancellationToken);
+
+    private IOException Denied(UnauthorizedAccessException denied) =>
+        new($"{denied.Message} The user {Environment.UserName} needs access to {root}", denied);
+
+    private string PathOf(string key) => Path.Combine(root, ObjectKeys.Check(key).Replace('/', Path.DirectorySeparatorChar));
+
+    private FileSystemInfo[] ListEntries(string folder)
+    {
+        try
+        {
+            return folder != root && File.Exists(folder) ? [] : new DirectoryInfo(folder).GetFileSystemInfos();
+        }
+        catch (DirectoryNotFoundException missing)
+        {
+            // A file in the way is a wrong setting, which must not pass for an empty store.
+            for (var ancestor = root; ancestor is not null; ancestor = Path.GetDirectoryName(ancestor))
+            {
+                if (File.Exists(ancestor))
+                {
+                    throw new IOException($"{ancestor} is a file, so {root} cannot be a folder", missing);
+                }
+            }
+
+            return [];
+        }
+    }
+
+    private void Move(string partial, string path)
+    {
+        var folder = Path.GetDirectoryName(path)!;
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                lock (_durable)
+                {
+                    CreateFolder(folder);
+                    File.Move(partial, path, overwrite: true);
+                }
+
+                break;
+            }
+            catch (IOException) when (attempt < MaxMoveAttempts && File.Exists(partial))
+            {
+                // Another process may have deleted the last object of this folder, and with it the folder.
+            }
+        }
+
+        DurableDirectory.Sync(folder);
+    }
+
+    /// <summary>Creates a folder and its ancestors. A file is durable only if every entry on its path is.</summary>
+    private void CreateFolder(string folder)
+    {
+        lock (_durable)
+        {
+            var exists = Directory.Exists(folder);
+
+            // The operator has created an existing root, and this process may be unable to read its parent.
+            if (exists && (folder.Length <= root.Length || _durable.Contains(folder)))
+            {
+                return;
+            }
+
+            var parent = Path.GetDirectoryName(folder) ?? throw new DirectoryNotFoundException($"{folder} does not exist");
+            _durable.Remove(folder);
+            CreateFolder(parent);
+            _ = folder.Length < root.Length ? Directory.CreateDirectory(folder) : PrivateFiles.CreateRoot(folder);
+            DurableDirectory.Sync(parent);
+            if (_durable.Count >= MaxRememberedFolders)
+            {
+                _durable.Clear();
+            }
+
+            _durable.Add(folder);
+        }
+    }
+
+    private bool Delete(string path)
+    {
+        // File.Exists would also deny a file in a folder that this process may not enter.
+        try
+        {
+            if (Directory.Exists(path))
+            {
+                return false;
+            }
+
+            File.Delete(path);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return false;
+        }
+
+        var folder = Path.GetDirectoryName(path)!;
+        while (folder.Length > root.Length && TryRemoveEmpty(folder))
+        {
+            folder = Path.GetDirectoryName(folder)!;
+        }
+
+        return true;
+    }
+
+    private bool TryRemoveEmpty(string folder)
+    {
+        lock (_durable)
+        {
+            try
+            {
+                if (new DirectoryInfo(folder).LinkTarget is not null || Directory.EnumerateFileSystemEntries(folder).Any())
+                {
+                    return false;
+                }
+
+                Directory.Delete(folder);
+                return true;
+            }
+            catch (IOException)
+            {
+                // Another process has just filled or removed it. Listings omit an empty folder anyway.
+                return false;
+            }
+        }
+    }
+
+    private void DeleteAbandonedFiles()
+    {
+        if (Environment.TickCount64 < Volatile.Read(ref _nextSweep))
+        {
+            return;
+        }
+
+        Volatile.Write(ref _nextSweep, Environment.TickCount64 + (long)SweepInterval.TotalMilliseconds);
+
+        // Only names that PartialFile creates, because the folder may also hold another program's files.
+        foreach (var file in new DirectoryInfo(root).GetFiles($"*.????????.???{ObjectKeys.PartialExtension}"))
+        {
+            try
+            {
+                if (DateTime.UtcNow - file.LastWriteTimeUtc > AbandonedAfter)
+                {
+                    file.Delete();
+                }
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                // It belongs to another user, or is open on Windows. That must not prevent this write.
+            }
+        }
+    }
+}
