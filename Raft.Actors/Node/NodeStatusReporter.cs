@@ -72,6 +72,7 @@ internal sealed class NodeStatusReporter(
             SnapshotProblem = health.Snapshots.Problem,
             Build = state.Identity.Build,
             Integrity = health.Integrity.Status,
+            Archive = state.Metrics.DescribeArchive?.Invoke(),
         };
     }
 

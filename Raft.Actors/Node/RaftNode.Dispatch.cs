@@ -1,3 +1,4 @@
+using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication.Quiescence;
@@ -104,6 +105,9 @@ internal sealed partial class RaftNode
             case ConnectionReset:
                 _forwarder.OnConnectionReset();
                 _followerReads.OnRequestLost();
+                break;
+            case ReadAppliedLog read:
+                _archive.OnRead(read);
                 break;
             case RecoveryDiscovered discovered:
                 OnRecoveryDiscovered(discovered);

@@ -19,6 +19,9 @@ internal sealed partial class RaftNode
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
+            case Read or ReadChanges or OpenExport when _state.Configuration.IsAwaitingRestore:
+                _effects.Reply(new Unavailable(OpenGroup.Reason));
+                break;
             case OpenExport when _state.Settings.Kind != GroupKind.Ordinary:
                 _effects.Reply(new InvalidRequest("the group is partitioned; declare it with its partitions in every process"));
                 break;

@@ -100,8 +100,8 @@ internal sealed partial class RaftNode
     private void CompactAndSnapshot()
     {
         var followers = _leader?.Followers.Members ?? [];
-        _compaction.CompactIfDue(followers);
-        _eviction.EvictIfDue(followers);
+        _compaction.CompactIfDue(followers, _archive.RetainAfter);
+        _eviction.EvictIfDue(followers, _leader is null ? null : _archive.RetainAfter);
         _snapshotCleaner.SweepIfDue(followers);
         _adoption.BeginIfDue();
         _snapshots.TakeIfDue();

@@ -2,6 +2,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Follower;
@@ -61,6 +62,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly SnapshotInstaller _snapshotInstaller;
     private readonly SnapshotSelector _snapshotSelector;
     private readonly StateAdoption _adoption;
+    private readonly ArchiveSource _archive;
     private readonly LogCompactor _compaction;
     private readonly LogEviction _eviction;
     private readonly SnapshotCleaner _snapshotCleaner;
@@ -118,6 +120,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             state, effects, _machine, integrity, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotSelector = new SnapshotSelector(state, effects, _retainedSnapshots, _machine);
         _adoption = new StateAdoption(state, effects, _machine, _retainedSnapshots, _snapshots);
+        _archive = new ArchiveSource(state, effects, _machine);
         _compaction = new LogCompactor(state, effects, _retainedSnapshots, _machine, integrity);
         _eviction = new LogEviction(state, _machine, environment.LogCache);
         _snapshotCleaner = new SnapshotCleaner(state, effects, _retainedSnapshots, _snapshots);

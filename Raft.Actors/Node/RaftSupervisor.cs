@@ -3,6 +3,7 @@ using Akka.Persistence;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.Supervision;
@@ -199,6 +200,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case SurvivorDiscovered or RecoveryDiscovered:
                 _node?.Forward(message);
                 break;
+            case ReadAppliedLog when _node is not null && _health.HasRecovered && !_isStopping:
+                _node.Forward(message);
+                break;
             case ReloadSettings reload when !_isStopping:
                 OnReload(reload);
                 break;
@@ -218,7 +222,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case IRaftRequest request when _node is not null && _health.HasRecovered:
                 ForwardToNode(request);
                 break;
-            case IRaftRequest:
+            case IRaftRequest or ReadAppliedLog:
                 Sender.Tell(NotDoneFailure(), Self);
                 break;
             default:

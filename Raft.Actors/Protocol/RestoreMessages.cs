@@ -60,6 +60,18 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
     internal bool IsForeign { get; init; }
 }
 
+/// <summary>
+/// Lets a group that <see cref="Configuration.IsAwaitingRestore"/> serve. The response is the leader's
+/// <see cref="ConfigurationInfo"/>. Repeat the request until that is committed, and no longer waits.
+/// </summary>
+internal sealed record OpenGroup : IRaftRequest
+{
+    /// <summary>The reason with which a group refuses requests until then.</summary>
+    public const string Reason =
+        "the group is new, and waits to learn whether it replaces a lost one. If its log archive has a predecessor, run "
+        + "'raftctl archive restore --latest', or 'raftctl archive start-empty' (docs/operations/archive.md)";
+}
+
 /// <summary>Discards an upload, unless it has been completed. The request is idempotent.</summary>
 internal sealed record CancelRestore(long RestoreId) : RestoreRequest;
 

@@ -62,7 +62,8 @@ internal sealed class ApplicationGroups
             return [.. servers.Select(server => CreateGroup(server, process, runtime))];
         });
 
-        _backups = new(() => new BackupEndpoints(CreateBackupClient(RuntimeOf(services)), _settings));
+        _backups = new(() => new BackupEndpoints(
+            CreateBackupClient(RuntimeOf(services)), RuntimeOf(services)?.Archive, _settings));
 
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
         _started = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted;

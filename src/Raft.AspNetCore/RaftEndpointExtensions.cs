@@ -73,6 +73,7 @@ public static class RaftEndpointExtensions
 
         ClusterEndpoints.Map(all, () => groups.Servers);
         BackupEndpoints.Map(all, _ => groups.Backups);
+        ArchiveEndpoints.Map(all, () => groups.Backups.Archive);
         DashboardPage.Map(all.WithRequiredRole(Role.None, Role.Operate), access.TryChallengeAsync);
         all.AddEndpointFilter(async (invocation, next) =>
         {

@@ -200,6 +200,11 @@ internal static class BackupCommands
 
     private static IEnumerable<string> WarningsOf(BackupGroup group)
     {
+        if (group.Parts[0] is { Time: { } time } part)
+        {
+            yield return $"replayed up to index {part.Index} of {Backups.Archiving.ArchiveNames.Format(time)}";
+        }
+
         if (group.IsForeign)
         {
             yield return $"from another cluster or group (identity {group.Identity})";
@@ -220,14 +225,24 @@ internal static class BackupCommands
         ProgressBar.RunAsync(parsed, "verifying", report =>
             BackupClient.VerifyWithAsync(codec, new ProgressStream(stored, length is > 0 ? length : null, report), default));
 
-    /// <summary>Downloads a backup, and starts again if the connection breaks, as it does when that server fails.</summary>
+    /// <summary>Downloads a backup to a file or a bucket.</summary>
     /// <param name="options">The options that name the servers.</param>
     /// <param name="parsed">The command line.</param>
     /// <param name="request">The path and the query of a POST request that returns a backup.</param>
     /// <param name="location">The path or URL of the new backup.</param>
     /// <param name="codec">Encodes the backup.</param>
+    public static Task<BackupManifest> DownloadAsync(
+        ServerOptions options, ParseResult parsed, string request, string location, ObjectCodec codec) =>
+        DownloadAsync(options, parsed, request, write => BackupFiles.WriteAsync(location, codec, write));
+
+    /// <summary>Downloads a backup, and starts again if the connection breaks, as it does when that server fails.</summary>
+    /// <param name="options">The options that name the servers.</param>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="request">The path and the query of a POST request that returns a backup.</param>
+    /// <param name="store">Opens the destination of one attempt, and passes it to the function that writes the backup.</param>
     public static async Task<BackupManifest> DownloadAsync(
-        ServerOptions options, ParseResult parsed, string request, string location, ObjectCodec codec)
+        ServerOptions options, ParseResult parsed, string request,
+        Func<Func<ArchiveWriter, Task<BackupManifest>>, Task<BackupManifest>> store)
     {
         var urls = options.UrlsOf(parsed);
         for (var attempt = 1; ; attempt++, urls = [.. urls.Skip(1), urls[0]])
@@ -236,7 +251,7 @@ internal static class BackupCommands
             try
             {
                 return await ProgressBar.RunAsync(parsed, "connecting", report =>
-                    BackupFiles.WriteAsync(location, codec, archive => ReceiveAsync(servers, request, archive, report)));
+                    store(archive => ReceiveAsync(servers, request, archive, report)));
             }
             catch (HttpRequestException failure) when (attempt < MaxBackupAttempts && IsServerFailure(failure))
             {

@@ -82,13 +82,9 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
             return OpenFile(local.Path);
         }
 
-        var path = Path.Combine(Path.GetTempPath(), $"raftctl-{Path.GetRandomFileName()}{ArchiveFormat.Extension}");
-        await PrivateFiles.CreateStandalone(path).DisposeAsync();
-        var copy = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, BufferBytes);
+        var copy = await CreateTemporaryAsync();
         try
         {
-            // The file has no name from here on, so even a killed process leaves nothing behind.
-            File.Delete(path);
             return await ProgressBar.RunAsync(parsed, "downloading", report => ReadAsync(location, async (download, length) =>
             {
                 await new ProgressStream(download, length, report).CopyToAsync(copy, BufferBytes);
@@ -100,6 +96,21 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
         {
             await copy.DisposeAsync();
             throw;
+        }
+    }
+
+    /// <summary>Creates a private file without a name, so that even a killed process leaves nothing behind.</summary>
+    public static async Task<FileStream> CreateTemporaryAsync()
+    {
+        var path = Path.Combine(Path.GetTempPath(), $"raftctl-{Path.GetRandomFileName()}{ArchiveFormat.Extension}");
+        await PrivateFiles.CreateStandalone(path).DisposeAsync();
+        try
+        {
+            return new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, BufferBytes);
+        }
+        finally
+        {
+            File.Delete(path);
         }
     }
 

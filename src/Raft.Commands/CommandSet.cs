@@ -33,6 +33,7 @@ internal sealed class CommandSet
             ReplicaCommands.Create(_options),
             PartitionCommands.Create(_options),
             BackupCommands.Create(_options),
+            new ArchiveCommands(_options).Create(),
             new TableCommands(_options).Create(),
             EffectCommands.Timer(_options),
             EffectCommands.Outbox(_options),

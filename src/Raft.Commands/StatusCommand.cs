@@ -94,7 +94,9 @@ internal static class StatusCommand
         var groups = cluster["groups"]!.AsArray().OfType<JsonNode>().ToList();
         var table = groups is [var only] ? MemberTable(only) : GroupTable(groups);
         var advice = cluster["advice"]?.AsArray() ?? [];
-        return new Rows([table, .. advice.Select(static text => new Text($"advice: {text}"))]);
+        var archives = groups.Where(static group => group["archive"] is not null)
+            .Select(static group => new Text($"log archive of {group["name"]}: {group["archive"]!["summary"]}"));
+        return new Rows([table, .. archives, .. advice.Select(static text => new Text($"advice: {text}"))]);
     }
 
     private static Table GroupTable(List<JsonNode> groups)
@@ -104,7 +106,8 @@ internal static class StatusCommand
         foreach (var group in groups)
         {
             var states = servers.Select(id => MembersOf(group).FirstOrDefault(member => $"{member["id"]}" == id)?["state"]);
-            table.AddRow(Cells([group["name"], (int)group["tolerance"]! < 0 ? "no quorum" : group["tolerance"], .. states]));
+            var outage = (bool?)group["isAwaitingRestore"] == true ? "waits" : "no quorum";
+            table.AddRow(Cells([group["name"], (int)group["tolerance"]! < 0 ? outage : group["tolerance"], .. states]));
         }
 
         return table;

@@ -28,6 +28,9 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     /// <summary>Creates an instance of the group's state machine; null unless it is a typed one.</summary>
     public Func<IServiceProvider, IStateMachine>? NewTypedMachine { get; private init; }
 
+    /// <summary>Creates an instance of the group's state machine; null if the group is partitioned or remote.</summary>
+    public Func<IServiceProvider, ChangeFeed, IStateMachine>? NewMachine { get; init; }
+
     /// <summary>The requests of a built-in or remote group; null for any other.</summary>
     public RequestContract? Contract { get; private init; }
 
@@ -58,13 +61,17 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
         string name, Func<IServiceProvider, ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
         new(name, nameof(RaftBuilder.AddGroup), runtime =>
         {
-            var settings = RaftSettings.Create(runtime.Config, name);
+            var isArchived = ProcessArchive.WhyNotArchived(runtime, runtime.Builder.FindGroup(name)!) is null;
+            var settings = RaftSettings.Create(runtime.Config, name) with { IsLogArchived = isArchived };
             var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
             var layer = runtime.Typed?.CreateLayer(name);
             return (system, _) => RaftExtension.Get(system).StartServer(settings, Create, feed, layer);
 
             IStateMachine Create() => ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
-        });
+        })
+        {
+            NewMachine = (services, feed) => stateMachine(services, isWatched ? feed : null),
+        };
 
     public static GroupDefinition Partitioned(
         string name, int partitions, Func<IServiceProvider, ChangeFeed, IStateMachine> stateMachine, bool isWatched)

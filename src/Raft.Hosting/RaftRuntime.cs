@@ -27,6 +27,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     private readonly List<object?> _services = [];
     private readonly Lock _stopGate = new();
     private readonly Dictionary<string, IActorRef>? _standIns;
+    private readonly ProcessArchive _archive;
     private Task? _stop;
 
     internal RaftRuntime(RuntimeSettings settings, ActorSystem system)
@@ -60,6 +61,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
         Backups = new BackupClient(Builder.Groups.Select(BackupOf), settings.BackupCodec);
+        _archive = new ProcessArchive(this);
         var health = AdditionalHealthChecks.Of(system);
         health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);
         health.IsReadyBeforeBootstrap = settings.IsReadyBeforeBootstrap;
@@ -94,6 +96,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     /// <summary>Backs up and restores all groups of the builder.</summary>
     public BackupClient Backups { get; }
+
+    /// <summary>Restores any moment from the log archive. Its methods throw unless <c>raft.backup.url</c> is set.</summary>
+    public ArchiveClient Archive => _archive.Client;
 
     /// <summary>The store at <c>raft.backup.url</c>, which compresses and encrypts; null if no URL is set.</summary>
     internal IObjectStore? BackupStore { get; }
@@ -297,6 +302,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     private async Task TerminateAsync()
     {
+        // A leader that has begun to stop no longer passes its entries to the archive.
+        await _archive.StopAsync().ConfigureAwait(false);
+
         // The host's shutdown timeout does not apply here, because each coordinated shutdown phase has its own timeout.
         await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
 

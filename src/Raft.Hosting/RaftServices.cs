@@ -28,6 +28,7 @@ internal static class RaftServices
         services.AddSingleton(static provider => provider.GetRequiredService<HostedRuntime>().Runtime);
         services.TryAddSingleton(static provider => DefaultClient(provider.GetRequiredService<RaftRuntime>()));
         services.TryAddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Backups);
+        services.TryAddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Archive);
         services.TryAddSingleton<IRaftGroup>(static provider => provider.GetRequiredService<RaftClient>());
 
         // Register Raft as the first hosted service, so that it is created and started first, and stopped last.

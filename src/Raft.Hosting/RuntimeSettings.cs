@@ -128,6 +128,9 @@ internal sealed class RuntimeSettings
     /// <summary>The store of backups and log archives, also in a client; null if none is set.</summary>
     public Backups.Stores.StoreUrl? BackupUrl { get; private set; }
 
+    /// <summary>The settings of the log archive, also in a client; null if it is off.</summary>
+    public Backups.Archiving.ArchiveSettings? Archive { get; private set; }
+
     /// <summary>Compresses and encrypts backups, also those that are not written to the store.</summary>
     public Backups.Stores.ObjectCodec BackupCodec { get; private set; } = Backups.Stores.ObjectCodec.Unencrypted;
 
@@ -315,6 +318,11 @@ internal sealed class RuntimeSettings
         {
             BackupUrl = Backups.BackupSettings.ReadUrl(Config);
             BackupCodec = Backups.BackupSettings.ReadCodec(Config);
+        }
+
+        if (BackupUrl is not null && Backups.BackupSettings.ReadValues(Config) is { ArchiveLog: true } backup)
+        {
+            Archive = new(backup.ArchiveInterval, backup.Interval, backup.Keep);
         }
 
         _ = PayloadCodec.Of(Config);

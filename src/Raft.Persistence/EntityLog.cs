@@ -14,7 +14,7 @@ namespace Raft.Persistence;
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
 internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource, IOperatorRule,
-    IContractSource
+    IContractSource, ICommandDescriber
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
@@ -100,6 +100,15 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
     /// <inheritdoc />
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         EntityCodec.IsDeletion(BytesOf(command).Span);
+
+    string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command) => Decode(command, EntityCodec.DecodeCommand, out _) switch
+    {
+        AppendEvents append => "AppendEvents " + string.Join(
+            ", ", append.Writes.Select(static write => $"{write.Entity}[{write.After + 1}..{write.After + write.Events.Length}]")),
+        DeleteEvents delete => $"DeleteEvents {delete.Entity}[..{delete.To}]",
+        SnapshotChange change => $"{change.GetType().Name} {change.Entity}",
+        var other => other?.GetType().Name,
+    };
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         EntityCodec.IsRestore(command);

@@ -30,6 +30,7 @@ internal sealed class PersistenceFeature(
     {
         Partitions = partitions > 0 ? partitions : null,
         Defaults = EntitySettings.Reference.GetConfig("raft-persistence.group-defaults"),
+        NewMachine = partitions > 0 ? null : static (_, feed) => new EntityLog(feed),
         Backup = static runtime =>
             new EntityGroupBackup(runtime.ActorSystem, RaftPersistence.Get(runtime).Client, RaftPersistence.Get(runtime).Groups),
     };

@@ -194,6 +194,9 @@ public sealed record RaftStatus(
 
     /// <summary>Describes a log that stays full, or that is half full while snapshots fail; otherwise null.</summary>
     [Key(49)] public string? SnapshotProblem { get; init; }
+
+    /// <summary>How far the log archive is behind; null if the server's process archives no logs.</summary>
+    [Key(50)] public ArchiveStatus? Archive { get; init; }
 }
 
 /// <summary>

@@ -72,6 +72,12 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <summary>The forced recoveries up to this configuration. Callers cannot see them, so equality ignores them.</summary>
     internal RecoveryHistory Recoveries { get; init; } = RecoveryHistory.None;
 
+    /// <summary>
+    /// Whether the group refuses commands and reads, because it is new and may replace a lost one whose log was archived
+    /// (docs/operations/archive.md). Callers cannot see it, so equality ignores it.
+    /// </summary>
+    internal bool IsAwaitingRestore { get; init; }
+
     /// <summary>Returns whether a server is a member of this configuration, as a voter or a nonvoter.</summary>
     /// <param name="id">The server's id.</param>
     public bool Contains(ServerId id) => Find(id) is not null;
@@ -101,13 +107,12 @@ public sealed class Configuration : IEquatable<Configuration>
     {
         var position = Servers.IndexOf(Find(changed.Id)!);
         var servers = position < 0 ? Servers.Add(changed) : Servers.SetItem(position, changed);
-        return new Configuration(servers, Identity, StateMachineVersion) { Recoveries = Recoveries };
+        return Copy(servers, StateMachineVersion);
     }
 
     /// <summary>Returns a copy of this configuration without a server.</summary>
     /// <param name="id">The id of the server to remove. An unknown id is ignored.</param>
-    public Configuration Without(ServerId id) =>
-        new(Servers.RemoveAll(server => server.Id == id), Identity, StateMachineVersion) { Recoveries = Recoveries };
+    public Configuration Without(ServerId id) => Copy(Servers.RemoveAll(server => server.Id == id), StateMachineVersion);
 
     /// <summary>Returns a copy of this configuration with another state machine version.</summary>
     /// <param name="version">The new version.</param>
@@ -117,7 +122,7 @@ public sealed class Configuration : IEquatable<Configuration>
     public Configuration WithStateMachineVersion(int version)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(version, StateMachineVersion);
-        return new Configuration(Servers, Identity, version) { Recoveries = Recoveries };
+        return Copy(Servers, version);
     }
 
     /// <summary>Finds a server by its id.</summary>
@@ -153,4 +158,10 @@ public sealed class Configuration : IEquatable<Configuration>
     public override string ToString() =>
         (IsEmpty ? "no servers" : string.Join(", ", Servers))
         + (StateMachineVersion == 0 ? string.Empty : $", version {StateMachineVersion}");
+
+    /// <summary>Returns a copy of this configuration in which the group is no longer <see cref="IsAwaitingRestore"/>.</summary>
+    internal Configuration Opened() => new(Servers, Identity, StateMachineVersion) { Recoveries = Recoveries };
+
+    private Configuration Copy(ImmutableArray<Server> servers, int version) =>
+        new(servers, Identity, version) { Recoveries = Recoveries, IsAwaitingRestore = IsAwaitingRestore };
 }

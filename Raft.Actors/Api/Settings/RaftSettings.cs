@@ -299,6 +299,12 @@ public sealed record RaftSettings
     internal GroupKind Kind { get; init; }
 
     /// <summary>
+    /// Whether the process archives the group's log. The server then retains the entries that the archive lacks, and a group that
+    /// it bootstraps is <see cref="Configuration.IsAwaitingRestore"/>.
+    /// </summary>
+    internal bool IsLogArchived { get; init; }
+
+    /// <summary>
     /// The interval between a leader's heartbeats: a tenth of <see cref="HeartbeatTimeout"/>, as in hashicorp/raft.
     /// </summary>
     public TimeSpan HeartbeatInterval => HeartbeatTimeout / 10;

@@ -213,6 +213,16 @@ internal static class Instruments
         "raft.effects.paused", null, "1 if an operator or a restore has paused the timers or the outbox, otherwise 0.",
         static server => server.Effects is { } effects ? Convert.ToInt32(effects.Paused != EffectKinds.None) : null);
 
+    public static ObservableGauge<double> ArchiveLag { get; } = Gauge<double>(
+        "raft.archive.lag", "s", "How far the log archive is behind, which is what the loss of all servers would cost.",
+        static server => server.DescribeArchive?.Invoke().Lag?.TotalSeconds);
+
+    public static ObservableGauge<double> ArchivePeriod { get; } = Gauge<double>(
+        "raft.archive.period", "s", "The length of the newest period that the log archive can restore without a gap.",
+        static server => server.DescribeArchive?.Invoke() is { Lag: not null } archive
+            ? (archive.ToTimestamp - archive.FromTimestamp) / 1000.0
+            : null);
+
     public static ObservableGauge<long> FollowerLag { get; } = Meter.CreateObservableGauge(
         "raft.follower.lag",
         static () => MeasuredServers.All.SelectMany(static server => server.Followers.Select(

@@ -69,6 +69,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>The replica's timers and outbox, or null if it has none.</summary>
     public EffectStatus? Effects { get; set; }
 
+    /// <summary>Returns the current status of the group's log archive, on any thread; null if the process has none.</summary>
+    public Func<ArchiveStatus>? DescribeArchive { get; set; }
+
     /// <summary>How long the oldest undelivered message has waited.</summary>
     public TimeSpan? OutboxAge => Effects?.AgeAt(Now);
 

@@ -377,7 +377,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     {
         var identified = configuration.Servers.Select(server => server with { Journal = _votes.GetValueOrDefault(server.Id) });
         var first = new Configuration([.. identified]);
-        return new Configuration(first.Servers, GroupIdentity.Of(first));
+        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = state.Settings.IsLogArchived };
     }
 
     /// <summary>Writes the first entry on the coordinator and, once it is durable, sends it to the other voters.</summary>

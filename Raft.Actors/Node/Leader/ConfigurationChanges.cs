@@ -81,6 +81,18 @@ internal sealed class ConfigurationChanges(
         Begin(request, effects.Sender, hasWaited: false);
     }
 
+    /// <summary>Ends the wait for a restore, unless another change is in the way. The client then repeats its request.</summary>
+    public void OnOpenGroup()
+    {
+        if (state.Configuration.IsAwaitingRestore && !leadershipTransfer.IsInProgress && BlockedReason is null)
+        {
+            Append(state.Configuration.Opened());
+        }
+
+        var history = state.Configurations;
+        effects.Reply(new ConfigurationInfo(history.LatestIndex, state.Configuration, history.IsLatestCommitted));
+    }
+
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {

@@ -222,6 +222,10 @@ internal sealed partial class LeaderRole
         {
             _effects.Reply(new Unavailable(stopped));
         }
+        else if (isRead && _state.Configuration.IsAwaitingRestore)
+        {
+            _effects.Reply(new Unavailable(OpenGroup.Reason));
+        }
         else
         {
             Route(request, isTimed);
@@ -249,6 +253,9 @@ internal sealed partial class LeaderRole
                 break;
             case MembershipRequest change:
                 Changes.OnRequest(change);
+                break;
+            case OpenGroup:
+                Changes.OnOpenGroup();
                 break;
             case TransferLeadership transfer:
                 TransferInitiator.OnTransferRequest(transfer);

@@ -49,7 +49,8 @@ internal sealed class LogCompactor(
 
     /// <summary>Compacts the log if there is a new snapshot, or if followers no longer need the retained entries.</summary>
     /// <param name="followers">This server's followers; empty if it is not the leader.</param>
-    public void CompactIfDue(ImmutableArray<FollowerActors> followers)
+    /// <param name="archived">The index after which the log archive needs the entries; null if it needs none.</param>
+    public void CompactIfDue(ImmutableArray<FollowerActors> followers, long? archived = null)
     {
         // Do not compact while the state machine has no state: it may have to be rebuilt from an older snapshot and the
         // entries after it.
@@ -70,19 +71,17 @@ internal sealed class LogCompactor(
             CompactableIndex = TrailingBoundary(newest.Index);
             _snapshotNumber = newest.Number;
         }
-        else if (_compacted >= CompactableIndex || IsNeededBy(followers))
+        else if (_compacted >= CompactableIndex || IsNeeded(archived) || followers.Any(one => IsNeeded(one.RetainEntriesAfter)))
         {
             return;
         }
 
-        _compacted = Math.Max(_compacted, LimitForFollowers(CompactableIndex, followers));
+        _compacted = Math.Max(_compacted, LimitForFollowers(CompactableIndex, followers, archived));
         state.Log.CompactTo(Math.Max(state.Log.BaseIndex, Math.Min(_compacted, machine.LastApplied)));
         CompactJournal();
     }
 
-    private bool IsNeededBy(ImmutableArray<FollowerActors> followers) =>
-        followers.Any(
-            follower => follower.RetainEntriesAfter >= state.Log.BaseIndex && follower.RetainEntriesAfter < CompactableIndex);
+    private bool IsNeeded(long? retainAfter) => retainAfter >= state.Log.BaseIndex && retainAfter < CompactableIndex;
 
     /// <summary>
     /// Deletes all journal events that the newest snapshot covers, provided that they include the given sequence number;
@@ -168,10 +167,10 @@ internal sealed class LogCompactor(
     }
 
     /// <summary>Lowers a compaction index to retain the entries that followers need; see <see cref="HeldEntries"/>.</summary>
-    private long LimitForFollowers(long index, ImmutableArray<FollowerActors> followers) => HeldEntries.Boundary(
+    private long LimitForFollowers(long index, ImmutableArray<FollowerActors> followers, long? archived) => HeldEntries.Boundary(
         index,
         state.Log.BaseIndex,
-        followers.Select(static follower => follower.RetainEntriesAfter).OfType<long>(),
+        followers.Select(static follower => follower.RetainEntriesAfter).Append(archived).OfType<long>(),
         state.Settings.Snapshots.ThresholdBytes + state.Settings.Snapshots.TrailingBytes,
         at => state.Log.SlotAt(at).Size);
 

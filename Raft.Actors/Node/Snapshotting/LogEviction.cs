@@ -21,11 +21,13 @@ internal sealed class LogEviction(NodeState state, StateMachineProxy machine, Lo
         Report(0);
     }
 
-    public void EvictIfDue(ImmutableArray<FollowerActors> followers)
+    /// <param name="followers">This server's followers; empty if it is not the leader.</param>
+    /// <param name="archived">The index after which this server has yet to archive the entries; null if it archives none.</param>
+    public void EvictIfDue(ImmutableArray<FollowerActors> followers, long? archived = null)
     {
         var limit = state.Settings.Journal.CacheBytes;
         var share = limit / Math.Max(1, cache.Logs);
-        var needed = machine.LastApplied;
+        var needed = Math.Min(machine.LastApplied, archived ?? long.MaxValue);
         foreach (var follower in followers)
         {
             needed = Math.Min(needed, follower.Progress?.MatchIndex ?? 0);

@@ -12,6 +12,9 @@ internal static class ConfigurationCodec
     private const byte AwaitsPromotion = 0x80;
     private const byte HasMetadata = 0x40;
 
+    // This flag is the group's. It is stored with each server, whose flags have room for it.
+    private const byte AwaitsRestore = 0x20;
+
     // The smallest encoded server, in bytes: a one-character ID, an empty address, the suffrage and the journal.
     private const int MinimumServerSize = 12;
     private const int MinimumRecoverySize = 3;
@@ -54,6 +57,7 @@ internal static class ConfigurationCodec
             writer.Server(server.Id);
             writer.Text(server.Address);
             var flags = (server.AwaitsPromotion ? AwaitsPromotion : 0) | (server.Metadata.Count > 0 ? HasMetadata : 0);
+            flags |= configuration.IsAwaitingRestore ? AwaitsRestore : 0;
             writer.Byte((byte)((byte)server.Suffrage | flags));
             writer.Journal(server.Journal);
             if (server.Metadata.Count > 0)
@@ -70,9 +74,11 @@ internal static class ConfigurationCodec
         var identity = reader.Group();
         var recoveries = ReadRecoveries(ref reader);
         var servers = new Server[reader.Count(MinimumServerSize)];
+        var isAwaitingRestore = false;
         for (var i = 0; i < servers.Length; i++)
         {
-            servers[i] = ReadServer(ref reader);
+            servers[i] = ReadServer(ref reader, out var flags);
+            isAwaitingRestore |= (flags & AwaitsRestore) != 0;
         }
 
         try
@@ -80,6 +86,7 @@ internal static class ConfigurationCodec
             return new Configuration(ImmutableCollectionsMarshal.AsImmutableArray(servers), identity, stateMachineVersion)
             {
                 Recoveries = recoveries,
+                IsAwaitingRestore = isAwaitingRestore,
             };
         }
         catch (ArgumentException cause)
@@ -160,11 +167,11 @@ internal static class ConfigurationCodec
         }
     }
 
-    private static Server ReadServer(ref WireReader reader) =>
+    private static Server ReadServer(ref WireReader reader, out byte flags) =>
         new(
             reader.Server(),
             reader.Text(),
-            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, AwaitsPromotion | HasMetadata, "suffrage", out var flags))
+            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, AwaitsPromotion | HasMetadata | AwaitsRestore, "suffrage", out flags))
         {
             AwaitsPromotion = (flags & AwaitsPromotion) != 0,
             Journal = reader.Journal(),

@@ -92,6 +92,7 @@ internal static class MessageTable
         Request<PrepareRestore>("q.ry"),
         Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
         Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
+        Request<OpenGroup>("q.og"),
         Request<OpenExport>("q.eo"),
         Request<ReadExport>("q.er"),
         Request<ReadChanges>("q.w"),

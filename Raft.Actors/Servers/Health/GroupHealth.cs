@@ -99,7 +99,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         get
         {
             var spare = Members.Count(static member => member.CountsTowardQuorum) - Quorum.SizeOf(Math.Max(1, Voters));
-            if (Leader?.NotServing is not null || spare < 0)
+            if (Leader is { NotServing: not null } or { Configuration.IsAwaitingRestore: true } || spare < 0)
             {
                 return -1;
             }
@@ -177,6 +177,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             if (OtherHistory is not null)
             {
                 return OtherHistory;
+            }
+
+            if (Leader is { Configuration.IsAwaitingRestore: true })
+            {
+                return HealthRules.ExplainWait(Leader);
             }
 
             if (failed.Count == 0 && Outsider is not null)

@@ -35,6 +35,9 @@ internal enum HealthCheckKind
     /// <summary>Scheduled backups succeed. Only the server that writes them knows of a failure.</summary>
     Backup,
 
+    /// <summary>The log archive keeps up, and can restore the group. A group that is not archived always passes.</summary>
+    Archive,
+
     /// <summary>Every member of the group and of its partitions is reachable and keeps up.</summary>
     Members,
 }

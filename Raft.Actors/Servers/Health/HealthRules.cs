@@ -18,10 +18,14 @@ internal static class HealthRules
         _ when !status.Configuration.Contains(status.ServerId) => "the node is joining or leaving its group",
         _ when status.Configuration.Find(status.ServerId) is { Suffrage: Suffrage.Voter, Journal.IsNone: false } own
             && own.Journal != status.Journal => "the node has lost its journal, and is still catching up",
+        { Configuration.IsAwaitingRestore: true } => ExplainWait(status),
         { IsReleaseRefused: true } => status.ReleaseConflict,
         { Lagging: { } reason } => $"the node is lagging: {reason}",
         _ => null,
     };
+
+    /// <summary>Says why a new group does not serve yet, with what its archiver has found if that is known.</summary>
+    public static string ExplainWait(RaftStatus status) => status.Archive?.Problem ?? OpenGroup.Reason;
 
     /// <summary>Returns whether a server has read its journal, and has never seen an election or a leader.</summary>
     public static bool IsBeforeFirstLeader(RaftStatus status) =>

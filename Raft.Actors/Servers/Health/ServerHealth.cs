@@ -43,6 +43,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
             HealthCheckKind.Outbox => FindInReplicas(FindEffectProblem),
             HealthCheckKind.Handlers => FindInReplicas(static replica => replica.ReleaseConflict ?? replica.HandlerProblem),
             HealthCheckKind.Backup => await CheckAdditionalAsync(),
+            HealthCheckKind.Archive => FindInReplicas(static replica => replica.DescribeArchive?.Invoke().Problem),
             HealthCheckKind.Members => await FindMemberProblemAsync(timeout, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such health check."),
         };

@@ -125,6 +125,7 @@ internal sealed record RecoveryPlan
             before.StateMachineVersion)
         {
             Recoveries = before.Recoveries.Add(recovery),
+            IsAwaitingRestore = before.IsAwaitingRestore,
         };
 
         JournalIdentity JournalOf(ServerId id) => id == server ? journal : before.Find(id)?.Journal ?? default;

@@ -85,6 +85,7 @@ internal sealed class StateExports(
         try
         {
             view = state.TakeView(selection);
+            view = OpenExport.IsWholeReplica(selection) ? new ReplicaImage(state, view) : view;
         }
         catch (Exception exception)
         {

@@ -161,11 +161,13 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public void CancelCommit() => _isCommitDue = false;
 
-    public bool CanExport(ReadOnlyMemory<byte> selection) => selection.IsEmpty ? Disk is null : Machine is IBackupSource;
+    public bool CanExport(ReadOnlyMemory<byte> selection) =>
+        OpenExport.IsWholeReplica(selection) || (selection.IsEmpty ? Disk is null : Machine is IBackupSource);
 
-    public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection = default) => replica.Guard.Wrap(selection.IsEmpty
-        ? Machine.TakeSnapshot()
-        : ((IBackupSource)Machine).TakeBackup(selection, LastApplied, Sessions.Time));
+    public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection = default) => replica.Guard.Wrap(
+        selection.IsEmpty || OpenExport.IsWholeReplica(selection)
+            ? Machine.TakeSnapshot()
+            : ((IBackupSource)Machine).TakeBackup(selection, LastApplied, Sessions.Time));
 
     public IStateMachineRestore BeginRestore()
     {

@@ -11,8 +11,10 @@ namespace Raft.AspNetCore.Endpoints;
 /// The endpoints of all groups together: <c>POST /backup</c> downloads an archive, and <c>POST /restore</c> restores one. Each
 /// is a single request that any server can serve, so both work through a load balancer.
 /// </summary>
-internal sealed class BackupEndpoints(BackupClient client, EndpointSettings settings)
+internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archive, EndpointSettings settings)
 {
+    public ArchiveClient Archive => archive ?? throw Refused("only the groups of AddRaft have a log archive");
+
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, BackupEndpoints> resolve)
     {
         var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
@@ -27,7 +29,8 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
         try
         {
             var erased = await client.EraseDeletedAsync(options, context.RequestAborted);
-            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Erased = erased });
+            var keptUntil = DateTimeOffset.UtcNow + archive?.FindRetention(erased);
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Erased = erased, ArchiveKeepsUntil = keptUntil });
         }
         catch (BackupException failure)
         {

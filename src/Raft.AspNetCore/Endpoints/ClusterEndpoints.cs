@@ -13,7 +13,10 @@ internal static class ClusterEndpoints
 
     // When a member has failed, the checks that ask the node would only repeat that, and could delay the verdict.
     private static readonly HealthCheckKind[] ChecksWithoutNode =
-        [HealthCheckKind.Handlers, HealthCheckKind.Outbox, HealthCheckKind.Quota, HealthCheckKind.Disk, HealthCheckKind.Backup];
+    [
+        HealthCheckKind.Handlers, HealthCheckKind.Outbox, HealthCheckKind.Quota, HealthCheckKind.Disk, HealthCheckKind.Archive,
+        HealthCheckKind.Backup,
+    ];
 
     // Readiness is first, because a server that is not a member yet fails other checks for that reason.
     private static readonly HealthCheckKind[] AllLocalChecks =
@@ -93,10 +96,13 @@ internal static class ClusterEndpoints
         group.Name,
         group.Tolerance,
         group.HasQuorum,
+        IsAwaitingRestore = group.Leader?.Configuration.IsAwaitingRestore == true,
         group.Problem,
         Leader = group.Leader?.ServerId.Value,
         group.Leader?.Term,
         group.Leader?.CommitIndex,
+        Archive = ArchiveEndpoints.Show(
+            group.Leader?.Archive ?? group.Members.Select(static one => one.Status?.Archive).MinBy(static one => one?.Lag)),
         Members = group.Members.Select(static member => new
         {
             Id = member.Server.Id.Value,

@@ -93,6 +93,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             Server = own?.ServerId.Value,
             own?.NotServing,
             own?.ReleaseConflict,
+            Archive = ArchiveEndpoints.Show(own?.Archive),
             DataProgress = own?.DataProgress.Select(static progress => progress.ToString()),
             Integrity = IntegrityOf(own, leader) is { } integrity ? VerifyEndpoints.Show(integrity) : null,
 

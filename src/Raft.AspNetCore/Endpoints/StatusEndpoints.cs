@@ -136,6 +136,7 @@ internal sealed class StatusEndpoints(
             status.IsDiskFull,
             status.IsLogFull,
             status.SnapshotProblem,
+            Archive = ArchiveEndpoints.Show(status.Archive),
             status.CommitIndex,
             status.LastApplied,
             status.DurableIndex,

@@ -199,6 +199,7 @@ public sealed class BackupClient
             archive = run.Read(open());
             await ForEachAsync(RaftOutcome.Unknown, static plan => plan.BeginAsync()).ConfigureAwait(false);
             await ForEachAsync(RaftOutcome.Unknown, plan => plan.CompleteAsync(archive)).ConfigureAwait(false);
+            await ForEachAsync(RaftOutcome.Unknown, static plan => plan.EndAsync()).ConfigureAwait(false);
         }
 
         return manifest with { Groups = [.. plans.Select(static one => one.Group with { Parts = one.Plan.Parts })] };
@@ -327,8 +328,13 @@ public sealed class BackupClient
                 }
 
                 var plan = await target.PlanRestoreAsync(group, run).ConfigureAwait(false);
-                var identity = await target.GetIdentityAsync(run.CancellationToken).ConfigureAwait(false);
-                var isForeign = identity != group.Identity;
+                var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
+                if (configuration.IsAwaitingRestore)
+                {
+                    plan = plan with { EndAsync = () => target.OpenAsync(run.Options.RetryTimeout, run.CancellationToken) };
+                }
+
+                var isForeign = configuration.Identity.ToString() != group.Identity;
                 var isPausedAsCopy = isForeign && target.IsTyped();
                 if (isForeign)
                 {

@@ -77,6 +77,9 @@ public sealed record BackupPart(int Number, long Index, int Version, long Bytes,
     /// <summary>The hash slot, or the first slot of a partition of entities; null in an unpartitioned group.</summary>
     public int? Slot { get; init; }
 
+    /// <summary>The time of that entry, if the part was replayed from the log archive; otherwise null.</summary>
+    public DateTimeOffset? Time { get; init; }
+
     /// <summary>The log time of an unpartitioned group, in milliseconds, from which its timers continue; otherwise 0.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long LogTime { get; init; }

@@ -13,7 +13,7 @@ internal sealed class BackupRun(
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly List<BackupPart> _parts = [];
-    private (int Position, string Name) _group = (-1, string.Empty);
+    private int _position = -1;
     private string _stateMachine = string.Empty;
     private string? _unconfirmed;
     private bool _hasRetriedConfirmation;
@@ -21,6 +21,9 @@ internal sealed class BackupRun(
     private long _reportedAt;
 
     public CancellationToken CancellationToken => cancellationToken;
+
+    /// <summary>The name of the group that is being written.</summary>
+    public string Group { get; set; } = string.Empty;
 
     /// <summary>The replicas whose state machines threw while they wrote their states. They are not asked again.</summary>
     public Dictionary<(string Group, ServerId Server), StateMachineFailed> Unstorable { get; } = [];
@@ -37,7 +40,8 @@ internal sealed class BackupRun(
     /// <summary>Writes one group.</summary>
     public async Task<BackupGroup> WriteAsync(GroupBackup group)
     {
-        _group = (_group.Position + 1, group.Name);
+        _position++;
+        Group = group.Name;
         Fraction = 0;
         _parts.Clear();
         _unconfirmed = null;
@@ -98,7 +102,7 @@ internal sealed class BackupRun(
         await archive.WriteAsync(RecordKind.Block, block, cancellationToken).ConfigureAwait(false);
         if (time.GetElapsedTime(_reportedAt) >= ReportInterval)
         {
-            await ReportAsync(_group.Name).ConfigureAwait(false);
+            await ReportAsync(Group).ConfigureAwait(false);
         }
     }
 
@@ -146,12 +150,12 @@ internal sealed class BackupRun(
                 if (failure.IsPermanent || time.GetElapsedTime(failingSince) >= options.RetryTimeout)
                 {
                     throw new BackupException(
-                        $"failed to back up group '{_group.Name}': {failure.Message}. To leave a group out, name the others. "
+                        $"failed to back up group '{Group}': {failure.Message}. To leave a group out, name the others. "
                         + "To read a group that has no leader, add --stale (docs/operations/backup.md)",
                         cause: failure);
                 }
 
-                await ReportAsync($"{_group.Name}: {failure.Message}").ConfigureAwait(false);
+                await ReportAsync($"{Group}: {failure.Message}").ConfigureAwait(false);
                 await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
             }
         }
@@ -160,7 +164,7 @@ internal sealed class BackupRun(
     private ValueTask ReportAsync(string activity)
     {
         _reportedAt = time.GetTimestamp();
-        var progress = new BackupProgress(activity, archive.Bytes, (_group.Position + Fraction) / groups);
+        var progress = new BackupProgress(activity, archive.Bytes, (_position + Fraction) / groups);
         options.Progress?.Report(progress);
         return archive.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(progress), cancellationToken);
     }

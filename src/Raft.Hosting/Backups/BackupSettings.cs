@@ -14,20 +14,36 @@ internal sealed record BackupSettings(
 {
     public const string Path = "raft.backup";
 
+    [Setting]
+    public bool ArchiveLog { get; init; }
+
+    [Setting(min: "100ms", max: "1h")]
+    public TimeSpan ArchiveInterval { get; init; }
+
     /// <param name="config">The configuration, with this package's reference.conf as a fallback.</param>
     /// <param name="groups">The names of the process's groups.</param>
     /// <returns>The settings; null if no URL is set.</returns>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public static BackupSettings? Read(Config config, IReadOnlyList<string> groups)
     {
-        var excluded = (config.GetString($"{Path}.except-groups") ?? string.Empty)
-            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var settings = new BackupSettings(string.Empty, default, default, [.. groups.Except(excluded)]);
-        SettingsBinder.Bind(settings, config);
+        var excluded = ReadExceptGroups(config);
+        var settings = ReadValues(config) with { Groups = [.. groups.Except(excluded)] };
         RaftSettings.Check(
             excluded.All(groups.Contains) && !settings.Groups.IsEmpty, $"{Path}.except-groups", string.Join(", ", excluded),
             $"name some, but not all, of the groups {string.Join(", ", groups)}");
         return ReadUrl(config) is null ? null : settings;
+    }
+
+    public static string[] ReadExceptGroups(Config config) => (config.GetString($"{Path}.except-groups") ?? string.Empty)
+        .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    /// <summary>Reads the section without its groups, of which a client may have only some.</summary>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
+    public static BackupSettings ReadValues(Config config)
+    {
+        var settings = new BackupSettings(string.Empty, default, default, []);
+        SettingsBinder.Bind(settings, config);
+        return settings;
     }
 
     /// <summary>Returns the location of the store, which a client needs too; null if none is set.</summary>

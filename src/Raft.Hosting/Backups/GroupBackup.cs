@@ -14,11 +14,16 @@ internal sealed record RestorePlan(
 
     /// <summary>Keeps the application away from the group, before any group is replaced.</summary>
     public Func<Task> BeginAsync { get; init; } = static () => Task.CompletedTask;
+
+    /// <summary>Lets a group that has waited for its restore serve, after all groups are replaced.</summary>
+    public Func<Task> EndAsync { get; init; } = static () => Task.CompletedTask;
 }
 
 /// <summary>Backs up and restores one kind of group.</summary>
 internal abstract class GroupBackup(string name, BackupGroupKind kind)
 {
+    private static readonly TimeSpan OpenPollInterval = TimeSpan.FromMilliseconds(20);
+
     public string Name => name;
 
     public BackupGroupKind Kind => kind;
@@ -32,15 +37,51 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
     /// <summary>The client of the group's partitions; null if it has none.</summary>
     public virtual PartitionClient? Partitions => null;
 
+    /// <summary>The <see cref="OpenExport.Selection"/> of an unpartitioned group's only part.</summary>
+    public virtual ReadOnlyMemory<byte> Selection => default;
+
     /// <summary>Returns the group's identity, from any of its servers.</summary>
     /// <exception cref="RaftRequestException">No server responded that knows it.</exception>
-    public async Task<string> GetIdentityAsync(CancellationToken cancellationToken)
+    public async Task<string> GetIdentityAsync(CancellationToken cancellationToken) =>
+        (await GetConfigurationAsync(cancellationToken).ConfigureAwait(false)).Identity.ToString();
+
+    /// <summary>Returns the group's configuration, from any of its servers.</summary>
+    /// <exception cref="RaftRequestException">No server responded that has one.</exception>
+    public async Task<Configuration> GetConfigurationAsync(CancellationToken cancellationToken)
     {
         var members = await Client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
             .ConfigureAwait(false);
-        return members.Configuration.Identity is { IsNone: false } identity
-            ? identity.ToString()
+        return members.Configuration is { Identity.IsNone: false } configuration
+            ? configuration
             : throw new RaftRequestException(new Unavailable($"group '{name}' has not been bootstrapped"));
+    }
+
+    /// <summary>Lets the group serve if it is waiting for a restore, and returns whether it was.</summary>
+    /// <exception cref="RaftRequestException">No leader has committed that in time.</exception>
+    public async Task<bool> OpenAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var time = Client.Environment.Time;
+        var startedAt = time.GetTimestamp();
+        for (var wasWaiting = false; time.GetElapsedTime(startedAt) < timeout; wasWaiting = true)
+        {
+            if (await Client.RequestAsync<ConfigurationInfo>(new OpenGroup(), timeout, cancellationToken).ConfigureAwait(false)
+                is { IsCommitted: true, Configuration.IsAwaitingRestore: false })
+            {
+                return wasWaiting;
+            }
+
+            await Task.Delay(OpenPollInterval, time, cancellationToken).ConfigureAwait(false);
+        }
+
+        throw new RaftRequestException(
+            new DeadlineExceeded(RaftOutcome.Unknown, Attempts: 1, "its leader has committed no change of the configuration"));
+    }
+
+    /// <summary>Enumerates the blocks of a part, and returns what the manifest says of them beyond their size.</summary>
+    public virtual async Task<(long? Events, long? LastOffset)> SummarizeAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks)
+    {
+        await blocks.LongCountAsync().ConfigureAwait(false);
+        return default;
     }
 
     /// <summary>Writes the group's parts.</summary>

@@ -27,6 +27,9 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
     /// <inheritdoc cref="BackupPart.IsStale" />
     public bool IsStale { get; private init; }
 
+    /// <summary>The identity of the exported group.</summary>
+    public GroupIdentity Group { get; private init; }
+
     /// <inheritdoc cref="ExportChunk.StateMachine" />
     public string StateMachine => first.StateMachine;
 
@@ -103,6 +106,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
                 return new StateExport(actor, open.Export, opened, failed => run.Unstorable[(group, replica.Id)] = failed)
                 {
                     IsStale = verified is null,
+                    Group = open.Group,
                     Confirmation = ConfirmAsync(system, client, witnessed, opened.Index, replica.Id),
                 };
             }

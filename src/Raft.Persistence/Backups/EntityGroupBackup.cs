@@ -21,6 +21,11 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
 
     public override PartitionClient? Partitions => groups.Partitions;
 
+    public override ReadOnlyMemory<byte> Selection => Everything;
+
+    public override Task<(long? Events, long? LastOffset)> SummarizeAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks) =>
+        SummarizeAsync(blocks, onPosition: null);
+
     public override async Task WriteAsync(BackupRun run)
     {
         foreach (var group in groups.All)
@@ -100,6 +105,24 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
         }
     }
 
+    private static async Task<(long? Events, long? LastOffset)> SummarizeAsync(
+        IAsyncEnumerable<ReadOnlyMemory<byte>> blocks, Action<long>? onPosition)
+    {
+        var events = 0L;
+        var lastOffset = 0L;
+        await foreach (var items in BackupItems.ReadAsync(blocks).ConfigureAwait(false))
+        {
+            events += items.Events.Length;
+            lastOffset = items.EndPosition;
+            if (items.Events is [.., var last])
+            {
+                onPosition?.Invoke(last.Position);
+            }
+        }
+
+        return (events, lastOffset);
+    }
+
     private static async Task TranslateAsync(Task step)
     {
         try
@@ -126,18 +149,8 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
             .ConfigureAwait(false);
         await run.BeginPartAsync(export, slot).ConfigureAwait(false);
         var lastPosition = slot is null ? await FindLastPositionAsync(export, run).ConfigureAwait(false) : 0;
-        var events = 0L;
-        var lastOffset = 0L;
-        await foreach (var items in BackupItems.ReadAsync(WriteBlocksAsync()).ConfigureAwait(false))
-        {
-            events = events + items.Events.Length;
-            lastOffset = items.EndPosition;
-            if (slot is null && items.Events is [.., var last])
-            {
-                run.Estimate(last.Position, lastPosition);
-            }
-        }
-
+        Action<long>? onPosition = slot is null ? position => run.Estimate(position, lastPosition) : null;
+        var (events, lastOffset) = await SummarizeAsync(WriteBlocksAsync(), onPosition).ConfigureAwait(false);
         await run.CompleteAsync(export, run.Current with { Events = events, LastOffset = lastOffset }).ConfigureAwait(false);
 
         async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteBlocksAsync()

@@ -4,27 +4,33 @@ using Raft.Tables.Rows;
 
 namespace Raft.Tables.Inspection;
 
-/// <summary>Describes the commands in a range of a stopped server's log in full. It must see all entries, in order.</summary>
+/// <summary>Describes the commands in a range of a log in full. It must see all entries, in order.</summary>
 internal sealed class CommandText(long firstIndex, long lastIndex)
 {
     private readonly RowText _rows = new();
+    private RowSnapshot.Reader? _reader;
 
     /// <summary>Learns the tables' key types from a snapshot, because the entries that declared them may be compacted.</summary>
     public void ReadCatalog(StoredSnapshot snapshot, Func<long, ReadOnlyMemory<byte>> readChunk)
     {
-        RowSnapshot.Reader? reader = null;
         foreach (var block in ReadBlocks(snapshot, readChunk))
         {
-            // A partition has the rows of many slots, and a marker that is shorter than a row's length before each block.
-            if (reader is not { HasEnded: false })
-            {
-                reader = RowSnapshot.IsFirstBlock(block.Span) ? new(row => _rows.Observe(row.ToWrite()), install: null) : null;
-            }
+            ObserveBlock(block);
+        }
+    }
 
-            if (block.Length >= sizeof(int))
-            {
-                reader?.Add(block);
-            }
+    /// <summary>Learns the key types in the next block of a state machine's snapshot.</summary>
+    public void ObserveBlock(ReadOnlyMemory<byte> block)
+    {
+        // A partition has the rows of many slots, and a marker that is shorter than a row's length before each block.
+        if (_reader is not { HasEnded: false })
+        {
+            _reader = RowSnapshot.IsFirstBlock(block.Span) ? new(row => _rows.Observe(row.ToWrite()), install: null) : null;
+        }
+
+        if (block.Length >= sizeof(int))
+        {
+            _reader?.Add(block);
         }
     }
 

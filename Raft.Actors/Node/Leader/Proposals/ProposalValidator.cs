@@ -83,11 +83,21 @@ internal sealed class ProposalValidator(
             return new InvalidRequest("this command requires the role operate; see raft.tls.roles on the servers");
         }
 
+        if (state.Configuration.IsAwaitingRestore && !MayBeRestore(apply, data))
+        {
+            return new Unavailable(OpenGroup.Reason);
+        }
+
         var error = apply.Session?.ValidationError
             ?? GetKeyRejection(apply, data)
             ?? profile.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes, apply.Extensions.Span);
         return error is null ? null : new InvalidRequest(error);
     }
+
+    /// <summary>Entities are restored by an operator's commands. A typed state machine's would start its timers.</summary>
+    private bool MayBeRestore(Apply apply, EncodedPayload data) =>
+        machine.Profile is { HasTransactions: false, OperatorRule: { } rule }
+        && rule.RequiresOperator(data.Bytes.Span, apply.Extensions.Span);
 
     private string? GetKeyRejection(Apply apply, EncodedPayload data) =>
         apply.IdempotencyKey is null || (machine.Profile.HasTransactions && data.IsObject)

@@ -238,6 +238,13 @@ internal static class Samples
         ("SnapshotRestored", new SnapshotRestored(129, 5, 65_541)),
         ("RestoreRefused", new RestoreRefused("another is under way", RaftOutcome.NotDone) { IsBusy = true }),
         ("OpenExport", new OpenExport(7, new GroupIdentity(9), new LeaderVerified(3, 131), Bytes("slots"))),
+        ("OpenGroup", new OpenGroup()),
+        ("ConfigurationInfo/waiting", new ConfigurationInfo(1, new(Servers.Servers) { IsAwaitingRestore = true }, true)),
+        ("RaftStatus/archive", new RaftStatus(
+            "bank", new ServerId("n2"), RaftRole.Follower, 300, default, default, null, 0, 0, 0, 0, 0, 0, Servers, 0, null, [])
+        {
+            Archive = new() { Lag = TimeSpan.FromSeconds(2), Problem = "slow", FromTimestamp = 5, ToTimestamp = 9, LastIndex = 7 },
+        }),
         ("ReadExport", new ReadExport(7, 65_536)),
         ("ExportChunk", new ExportChunk(131, 2, Bytes("chunk"), 0xFEDCBA98, IsLast: true) { StateMachine = "Bank" }),
         ("ReadChanges", new ReadChanges(131, Bytes("user/")) { Wait = TimeSpan.FromSeconds(1) }),

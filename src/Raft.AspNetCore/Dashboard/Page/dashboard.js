@@ -177,6 +177,7 @@ function showServer(data) {
     if (data.integrity.repairs) facts.push(['Repairs', data.integrity.repairs]);
   }
   if (data.disk) facts.push(['Disk', `${bytes(data.disk.free)} free of ${bytes(data.disk.total)}`]);
+  if (data.archive) facts.push(['Log archive', [data.archive.summary, data.archive.problem].filter(Boolean).join('. ')]);
   if (data.restore) facts.push(['Restore', `${bytes(data.restore.bytesReceived)} of ${bytes(data.restore.bytes)}`]);
   data.dataProgress?.forEach(progress => facts.push(['In progress', progress]));
   if (data.releaseConflict) facts.push(['Data check', data.releaseConflict]);
@@ -280,7 +281,7 @@ function showCluster() {
   const rows = cluster.groups.map(group => ({
     group,
     name: element('a', group.name, { href: `?group=${encodeURIComponent(group.name)}` }),
-    tolerance: group.tolerance < 0 ? 'no quorum' : group.tolerance,
+    tolerance: group.tolerance < 0 ? (group.isAwaitingRestore ? 'waits' : 'no quorum') : group.tolerance,
     ...Object.fromEntries(servers.map(id => [`on ${id}`, stateOf(group.name, id) ?? ''])),
   }));
   const columns = { name: 'Group', tolerance: 'May fail', ...Object.fromEntries(servers.map(id => [`on ${id}`, id])) };

@@ -1,3 +1,4 @@
+using System.Text;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Collections.StateMachine;
 
@@ -14,7 +15,7 @@ namespace Raft.Collections;
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule,
-    IContractSource
+    IContractSource, ICommandDescriber
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
@@ -102,6 +103,19 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
                 ? KeyValueTransaction.TryDecode(bytes, out var changes, out _)
                     && changes.All(static change => change.Kind != KeyValueCommandKind.Put)
                 : KeyValueCommandCodec.TryDecode(bytes, out var single, out _) && single.Kind != KeyValueCommandKind.Put));
+
+    string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command)
+    {
+        if (KeyValueTransaction.IsTransaction(command.Span))
+        {
+            return KeyValueTransaction.TryDecode(command, out var changes, out _) ? string.Join(", ", changes.Select(Text)) : null;
+        }
+
+        return KeyValueCommandCodec.TryDecode(command, out var single, out _) ? Text(single) : null;
+
+        static string Text(KeyValueCommand one) =>
+            $"{one.Kind} {Encoding.UTF8.GetString(one.Key.Span)}{(one.Condition == default ? null : " (conditional)")}";
+    }
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
         KeyValueQuota.IsCommand(command);

@@ -1,0 +1,37 @@
+using MessagePack;
+
+namespace Raft.Messages;
+
+/// <summary>What the loss of all servers would cost a group (docs/operations/archive.md).</summary>
+public sealed record ArchiveStatus
+{
+    /// <summary>
+    /// How far the log archive is behind: it can restore every write that was acknowledged longer ago than this. It is null if
+    /// the group is <see cref="NotArchived"/>.
+    /// </summary>
+    [Key(0)] public TimeSpan? Lag { get; init; }
+
+    /// <summary>The start of the newest period without a gap; null if none is known.</summary>
+    [IgnoreMember] public DateTimeOffset? RestorableFrom => TimeOf(FromTimestamp);
+
+    /// <summary>The end of that period; null if none is known.</summary>
+    [IgnoreMember] public DateTimeOffset? RestorableTo => TimeOf(ToTimestamp);
+
+    /// <summary>Why the archive is behind or cannot be maintained, with the remedy; null if it is healthy.</summary>
+    [Key(1)] public string? Problem { get; init; }
+
+    /// <summary>Why this group's log is not archived, although the process archives logs; otherwise null.</summary>
+    [Key(2)] public string? NotArchived { get; init; }
+
+    [Key(3)] internal long FromTimestamp { get; init; }
+
+    [Key(4)] internal long ToTimestamp { get; init; }
+
+    /// <summary>The index of the last entry that is stored in the archive; null if it is not known.</summary>
+    [Key(5)] internal long? LastIndex { get; init; }
+
+    private static DateTimeOffset? TimeOf(long timestamp) =>
+        timestamp > 0 && timestamp <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? DateTimeOffset.FromUnixTimeMilliseconds(timestamp)
+            : null;
+}

@@ -1,0 +1,42 @@
+using Akka.Event;
+using Raft.Actors.Storage.Log;
+
+namespace Raft.Actors.Node.Archiving;
+
+/// <summary>From this process's archiver to its server. The response is <see cref="AppliedLog"/>, or a failure.</summary>
+/// <param name="RetainAfter">The entries after this index should not be compacted yet; null to leave that as it is.</param>
+internal sealed record ReadAppliedLog(long? RetainAfter) : IDeadLetterSuppression, INoSerializationVerificationNeeded
+{
+    /// <summary>The index after which entries are wanted; null for none.</summary>
+    public long? After { get; init; }
+
+    /// <summary>The maximum size of those entries, in bytes. It does not apply to the first.</summary>
+    public int MaxBytes { get; init; }
+}
+
+/// <summary>What a server has applied of its log.</summary>
+/// <param name="Group">The group's identity.</param>
+/// <param name="Term">The server's term.</param>
+/// <param name="BaseIndex">The index up to which the log is compacted.</param>
+/// <param name="LastApplied">The index of the last applied entry.</param>
+internal sealed record AppliedLog(GroupIdentity Group, long Term, long BaseIndex, long LastApplied)
+    : IDeadLetterSuppression, INoSerializationVerificationNeeded
+{
+    /// <summary>Whether the server leads, and has applied everything that earlier leaders have committed.</summary>
+    public bool IsLeader { get; init; }
+
+    /// <summary>The address of the leader, if that is another server; otherwise null.</summary>
+    public string? LeaderAddress { get; init; }
+
+    /// <inheritdoc cref="Configuration.IsAwaitingRestore"/>
+    public bool IsAwaitingRestore { get; init; }
+
+    /// <summary>The term of the entry at <see cref="ReadAppliedLog.After"/>; null if the log does not know it.</summary>
+    public long? PreviousTerm { get; init; }
+
+    /// <summary>The applied entries after that index. They are missing if they are compacted or unreadable.</summary>
+    public ImmutableArray<LogEntry> Entries { get; init; } = [];
+
+    /// <summary>The committed skips that the log still has.</summary>
+    public ImmutableArray<SkippedEntry> Skips { get; init; } = [];
+}

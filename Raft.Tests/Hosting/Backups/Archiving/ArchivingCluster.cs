@@ -1,0 +1,185 @@
+using Raft.Actors.Servers.Health;
+using Raft.Backups;
+using Raft.Backups.Stores;
+using Raft.Hosting;
+using Raft.Settings;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Hosting.Backups.Archiving;
+
+/// <summary>Servers in this process that archive their logs to one folder. By default they have one group, a notebook.</summary>
+internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
+{
+    public const string Diary = Store.Diary;
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly int[] _ports = HostGroup.FreePorts(size);
+
+    public List<RaftRuntime> Servers { get; } = [];
+
+    public RaftRuntime Runtime => Servers[0];
+
+    public RaftClient Client => Runtime.GetClient(Diary);
+
+    public string Folder => _directory["store"];
+
+    public Action<RaftBuilder> Groups { get; set; } = static raft => raft.AddGroup(Diary, static () => new Notebook(), Notebook.Types);
+
+    /// <summary>Further settings below <c>raft</c>.</summary>
+    public string Settings { get; set; } = string.Empty;
+
+    public static async Task WaitAsync(Func<Task<bool>> condition)
+    {
+        using var deadline = new CancellationTokenSource(Store.WaitTimeout);
+        while (!await condition())
+        {
+            await Task.Delay(20, deadline.Token);
+        }
+    }
+
+    /// <summary>Returns the notes in a backup whose first group is a notebook.</summary>
+    public static async Task<List<string>> NotesOfAsync(MemoryStream backup, BackupManifest manifest)
+    {
+        backup.Position = 0;
+        using var decoded = ObjectCodec.Unencrypted.DecodeBackup(backup);
+        var notebook = new Notebook();
+        using var restore = notebook.BeginRestore();
+        await foreach (var block in new ArchiveReader(decoded).BlocksOfAsync(manifest.Groups[0].Parts[0], default))
+        {
+            restore.Add(block);
+        }
+
+        restore.Complete();
+        return [.. ((Notes)notebook.Query(new ReadNotes())!).Keys];
+    }
+
+    public ArchivingCluster Start()
+    {
+        Servers.AddRange(Enumerable.Range(0, size).Select(server => StartProcess($"server-id = n{server}", $"n{server}")));
+        return this;
+    }
+
+    public RaftRuntime StartClient() => StartProcess("client-only = on", "client");
+
+    public async Task StopAsync()
+    {
+        await Task.WhenAll(Servers.Select(static server => server.DisposeAsync().AsTask()));
+        Servers.Clear();
+    }
+
+    public async Task RestartAsync(bool losesDisks = false)
+    {
+        await StopAsync();
+        for (var server = 0; losesDisks && server < size; server++)
+        {
+            Directory.Delete(_directory[$"n{server}"], recursive: true);
+        }
+
+        Start();
+    }
+
+    /// <summary>Makes every call of the store fail, until the result is called.</summary>
+    public Action BreakStore()
+    {
+        var aside = $"{Folder}-aside";
+        Directory.CreateDirectory(Folder);
+        Directory.Move(Folder, aside);
+
+        // A write may create the folder again at any moment.
+        while (!TryBlock())
+        {
+            Directory.Delete(Folder, recursive: true);
+        }
+
+        return () =>
+        {
+            File.Delete(Folder);
+            foreach (var file in Directory.GetFiles(aside, "*", SearchOption.AllDirectories))
+            {
+                var target = Path.Combine(Folder, Path.GetRelativePath(aside, file));
+                Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+                File.Move(file, target, overwrite: true);
+            }
+
+            Directory.Delete(aside, recursive: true);
+        };
+
+        bool TryBlock()
+        {
+            try
+            {
+                File.WriteAllText(Folder, "no folder");
+                return true;
+            }
+            catch (UnauthorizedAccessException)
+            {
+                return false;
+            }
+        }
+    }
+
+    public string[] Objects(string extension) =>
+        [.. Directory.GetFiles(Folder, $"*.{extension}", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+
+    public async Task<long> WriteAsync(string key) => (await Client.ApplyAsync(new Note(key))).Index;
+
+    public Task<RaftStatus> StatusAsync(string group = Diary) => Runtime.GetServer(group).Ask<RaftStatus>(new GetStatus());
+
+    public Task<string?> FindProblemAsync(HealthCheckKind kind, string group = Diary) =>
+        new ServerHealth(Runtime.ActorSystem, group).FindProblemAsync(kind, Store.WaitTimeout, default);
+
+    public async Task<string> WaitForProblemAsync(HealthCheckKind kind, string text, string group = Diary)
+    {
+        string? problem = null;
+        await WaitAsync(async () => (problem = await FindProblemAsync(kind, group))?.Contains(text) == true);
+        return problem!;
+    }
+
+    /// <summary>Waits until the archive can restore everything that the group has applied.</summary>
+    public async Task WaitUntilArchivedAsync(string group = Diary)
+    {
+        var index = (await Runtime.GetClient(group).RequestAsync<Applied>(new ApplyBarrier())).Index;
+        await WaitAsync(async () =>
+            (await StatusAsync(group)).Archive is { Problem: null, RestorableTo: not null } archive && archive.LastIndex >= index);
+    }
+
+    public async Task<List<string>> ReplayAsync(ArchiveTarget target, RaftRuntime? process = null)
+    {
+        using var backup = new MemoryStream();
+        var manifest = await (process ?? Runtime).Archive.ExportAsync(backup, target, new BackupOptions { Groups = [Diary] });
+        return await NotesOfAsync(backup, manifest);
+    }
+
+    public async Task<BackupManifest> RestoreAsync(ArchiveTarget target, bool isDryRun = false)
+    {
+        using var backup = new MemoryStream();
+        await Runtime.Archive.ExportAsync(backup, target);
+        backup.Position = 0;
+        return await Runtime.Backups.RestoreAsync(backup, new RestoreOptions { IsDryRun = isDryRun });
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync();
+        _directory.Dispose();
+    }
+
+    private RaftRuntime StartProcess(string role, string directory) => RaftRuntime.Start(raft =>
+    {
+        Groups(raft);
+        var servers = _ports.Select(static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
+        raft.ConfigureClients(static client => client with { Timeout = Store.WaitTimeout }).AddHocon($$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            {{(directory == "client" ? "akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }" : null)}}
+            raft {
+              {{role}}
+              servers = [{{string.Join(',', servers)}}]
+              storage.directory = {{HoconText.Quote(_directory[directory])}}
+              backup { url = {{HoconText.Quote(Folder)}}, archive-interval = 100ms }
+            }
+            raft { {{Settings}} }
+            """);
+    });
+}

@@ -1,0 +1,140 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http.Features;
+using Raft.AspNetCore.Requests;
+using Raft.Backups;
+using Raft.Backups.Archiving;
+using Raft.Messages;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>
+/// The endpoints below <c>/archive</c>. A replay runs in the process that receives the request, because only that has the
+/// application's state machines, the store's credentials and the keys.
+/// </summary>
+internal static class ArchiveEndpoints
+{
+    private const int DefaultLimit = 100;
+    private const long DefaultWithinSeconds = 60;
+
+    public static void Map(IEndpointRouteBuilder routes, Func<ArchiveClient> resolve)
+    {
+        var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
+        operated.MapGet("/archive", context => RunAsync(context, ListPeriodsAsync));
+        operated.MapGet("/archive/log", context => RunAsync(context, ListCommandsAsync));
+        operated.MapPost("/archive/export", context => RunAsync(context, ExportAsync));
+        operated.MapPost("/archive/start-empty", context => RunAsync(context, StartEmptyAsync));
+
+        async Task RunAsync(HttpContext context, Func<HttpContext, RequestTarget, ArchiveClient, Task> handle)
+        {
+            context.Response.Headers.CacheControl = "no-store";
+            try
+            {
+                await handle(context, context.Features.GetRequired<RequestTargetFeature>().Target, resolve());
+            }
+            catch (BackupException failure) when (!context.Response.HasStarted)
+            {
+                await JsonResponse.ErrorAsync(context, StatusCodes.Status409Conflict, failure.Message, failure.Outcome);
+            }
+        }
+    }
+
+    /// <summary>Describes a group's archive for the status and the dashboard; null if the process has none.</summary>
+    public static object? Show(ArchiveStatus? status) => status is null ? null : new
+    {
+        LagSeconds = status.Lag is { } lag ? Math.Round(lag.TotalSeconds, 1) : (double?)null,
+        status.RestorableFrom,
+        status.RestorableTo,
+        status.Problem,
+        status.NotArchived,
+        Summary = Summarize(status),
+    };
+
+    /// <summary>Parses a time. It must have an offset, because operators and servers are in different time zones.</summary>
+    public static DateTimeOffset? TryParseTime(string text)
+    {
+        string[] formats =
+        [
+            .. from separator in (string[])["'T'", " "]
+               from time in (string[])["HH:mm", "HH:mm:ss.FFFFFFF"]
+               from offset in (string[])["'Z'", "zzz"]
+               select $"yyyy-MM-dd{separator}{time}{offset}",
+        ];
+        var isValid = DateTimeOffset.TryParseExact(
+            text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var parsed);
+        return isValid && parsed > DateTimeOffset.UnixEpoch && parsed.Year < 9999 ? parsed : null;
+    }
+
+    private static string Summarize(ArchiveStatus status)
+    {
+        if (status.Lag is not { } lag)
+        {
+            return $"not archived: {status.NotArchived}";
+        }
+
+        return status is { RestorableFrom: { } from, RestorableTo: { } to }
+            ? FormattableString.Invariant(
+                $"{lag.TotalSeconds:0.0} s behind; restores {ArchiveNames.Format(from)} to {ArchiveNames.Format(to)}")
+            : "no period of this cluster is known to be restorable";
+    }
+
+    private static async Task ListPeriodsAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups");
+        var periods = await archive.ListPeriodsAsync(GroupsOf(target), context.RequestAborted);
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Periods = periods });
+    }
+
+    private static async Task ListCommandsAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups", "time", "timeline", "within", "match", "limit");
+        var within = TimeSpan.FromSeconds(Math.Min(NumberOf(target, "within") ?? DefaultWithinSeconds, int.MaxValue));
+        var limit = (int)Math.Min(NumberOf(target, "limit") ?? DefaultLimit, int.MaxValue);
+        var commands = await archive.ListCommandsAsync(
+            target.Parameter("groups"), MomentOf(target), within, target.Parameter("match"), limit, context.RequestAborted);
+        await JsonResponse.WriteAsync(
+            context, StatusCodes.Status200OK, new { Commands = commands, IsAtLimit = commands.Count == limit });
+    }
+
+    private static Task ExportAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups", "time", "index", "timeline");
+        context.Response.ContentType = "application/octet-stream";
+        context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+
+        // As in a backup, a later failure is the last record, and also cuts the response short.
+        var options = new BackupOptions { Groups = GroupsOf(target) };
+        return archive.ExportAsync(new ArchiveWriter(context.Response.Body), MomentOf(target), options, context.RequestAborted);
+    }
+
+    private static async Task StartEmptyAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups");
+        var started = await archive.StartEmptyAsync(GroupsOf(target), context.RequestAborted);
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Started = started });
+    }
+
+    private static string[] GroupsOf(RequestTarget target) => target.Parameter("groups")?.Split(',') ?? [];
+
+    private static ArchiveTarget MomentOf(RequestTarget target)
+    {
+        var moment = new ArchiveTarget { Index = NumberOf(target, "index"), Timeline = target.Parameter("timeline") };
+        return target.Parameter("time") is { } text
+            ? moment with { Time = TryParseTime(text) ?? throw Refused("time", "a time such as 2027-01-03T13:37:00Z") }
+            : moment;
+    }
+
+    private static long? NumberOf(RequestTarget target, string name)
+    {
+        if (target.Parameter(name) is not { } text)
+        {
+            return null;
+        }
+
+        return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw Refused(name, "a number");
+    }
+
+    private static RequestRefusedException Refused(string parameter, string expected) =>
+        new(StatusCodes.Status400BadRequest, $"the parameter '{parameter}' must be {expected}");
+}

@@ -1,0 +1,190 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using Raft.AspNetCore.Endpoints;
+using Raft.Backups;
+using Raft.Backups.Archiving;
+using Raft.Backups.Stores;
+
+namespace Raft.Commands;
+
+/// <summary>The commands below <c>archive</c>. The contacted process reads the archive and replays it.</summary>
+internal sealed class ArchiveCommands(ServerOptions options)
+{
+    private const string TimeExample = "2027-01-03T13:37:00Z or 2027-01-03T14:37+01:00";
+
+    // A listing of commands replays the log from a base before it responds.
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromHours(1);
+
+    private readonly Option<string[]> _groups =
+        CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
+
+    private readonly Option<bool> _latest = new("--latest") { Description = "Replay to the latest write in the archive" };
+
+    private readonly Option<string?> _time =
+        CommandHelpers.NonEmpty<string?>("--time", $"Replay to this time, such as {TimeExample}");
+
+    private readonly Option<long?> _index =
+        CommandHelpers.Number("--index", "Replay the --group up to and including the entry with this index", 1);
+
+    private readonly Option<string?> _timeline = CommandHelpers.NonEmpty<string?>(
+        "--timeline", "Use this timeline of the --group, from 'archive list'. Default: the one that has the target");
+
+    public CliCommand Create() => new("archive", "Restore any moment from the log archive")
+    {
+        List(), Log(), Export(), Verify(), Restore(), StartEmpty(),
+    };
+
+    private static string TimeOf(JsonNode? time) => ArchiveNames.Format((DateTimeOffset)time!);
+
+    private static string? ParseTime(string option, string? text) => text is null
+        ? null
+        : ArchiveEndpoints.TryParseTime(text)?.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", CultureInfo.InvariantCulture)
+            ?? throw new UsageException($"{option} '{text}' is not a time with a date and an offset, such as {TimeExample}");
+
+    private CliCommand List() => new CliCommand("list", "List the periods that can be restored") { _groups }.WithAction(
+        parsed => PrintAsync(parsed, HttpMethod.Get, $"/archive{QueryOf(parsed)}", static response =>
+            response["periods"]!.AsArray().OfType<JsonNode>()
+                .Select(static period => $"{period["group"]}: from {TimeOf(period["from"])} (index {period["firstIndex"]}) to "
+                    + $"{TimeOf(period["to"])} (index {period["lastIndex"]}), timeline {period["timeline"]}"
+                    + ((bool)period["isForeign"]! ? ", of another cluster" : null))
+                .DefaultIfEmpty("the archive can restore nothing; 'raftctl status' says why")));
+
+    private CliCommand Log()
+    {
+        var around = CommandHelpers.NonEmpty<string?>("--around", $"The time, such as {TimeExample}");
+        around.Required = true;
+        var within = CommandHelpers.Number("--within", "The seconds before and after that time. Default: 60", 0, 30 * 86_400);
+        var match = CommandHelpers.NonEmpty<string?>("--match", "List only the commands whose line contains this text");
+        var limit = CommandHelpers.Number("--limit", "The most commands to list. Default: 100", 1, ArchiveClient.MaxCommands);
+        var log = new CliCommand("log", "List a group's commands around a time, with the rows that they changed")
+        {
+            _groups, _timeline, around, within, match, limit,
+        };
+        return log.WithAction(parsed =>
+        {
+            var query = QueryOf(
+                parsed, ("time", ParseTime(around.Name, parsed.GetValue(around))), ("timeline", parsed.GetValue(_timeline)),
+                ("within", $"{parsed.GetValue(within)}"), ("match", parsed.GetValue(match)), ("limit", $"{parsed.GetValue(limit)}"));
+            return PrintAsync(parsed, HttpMethod.Get, $"/archive/log{query}", LinesOf);
+        });
+
+        static IEnumerable<string> LinesOf(JsonObject response) => response["commands"]!.AsArray().OfType<JsonNode>()
+            .Select(static command => $"{TimeOf(command["time"])} {command["index"]} {OneLine.Of($"{command["text"]}")}")
+            .DefaultIfEmpty("no command is in that span, or matches; try a larger --within")
+            .Concat((bool)response["isAtLimit"]! ? ["more may follow; narrow --within, add --match, or raise --limit"] : []);
+    }
+
+    private CliCommand Export() => options.Backups.WithBackup(
+        WithTarget(new CliCommand("export", "Write the state of a moment as an ordinary backup, and change nothing")),
+        async (parsed, file) =>
+        {
+            var manifest = await BackupCommands.DownloadAsync(options, parsed, ExportPath(parsed), file, options.Backups.CodecOf(parsed));
+            return await BackupCommands.PrintAsync(options, parsed, manifest, $"{file}: written");
+        });
+
+    private CliCommand Verify() => new CliCommand("verify", "Replay the archive to its latest write, and discard the result")
+    {
+        _groups,
+    }.WithAction(async parsed =>
+    {
+        var manifest = await BackupCommands.DownloadAsync(
+            options, parsed, $"/archive/export{QueryOf(parsed)}", static write => write(new ArchiveWriter(Stream.Null)));
+        return await BackupCommands.PrintAsync(options, parsed, manifest, "the archive can restore this");
+    });
+
+    private CliCommand Restore()
+    {
+        var yes = CommandHelpers.Yes();
+        var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment") { yes });
+        return restore.WithAction(async parsed =>
+        {
+            var path = ExportPath(parsed);
+            await using var replayed = await BackupFiles.CreateTemporaryAsync();
+
+            // The archive may be encrypted, so its content must not reach this machine's disk in the clear.
+            var codec = new ObjectCodec(EncryptionKeys.Parse("a new key", RandomNumberGenerator.GetHexString(64)));
+            var manifest = await BackupCommands.DownloadAsync(options, parsed, path, async write =>
+            {
+                BackupManifest written = null!;
+                replayed.SetLength(0);
+                await codec.EncodeAsync(replayed, async output => written = await write(new(output)), CancellationToken.None);
+                return written;
+            });
+            replayed.Position = 0;
+            var restoring = new RestoreOptions { IsDryRun = !parsed.GetValue(yes) };
+            var exit = await BackupCommands.RestoreAsync(options, parsed, "the replayed archive", replayed, codec, restoring);
+            await NameOmittedAsync(parsed, manifest);
+            return exit;
+        });
+    }
+
+    private CliCommand StartEmpty()
+    {
+        var yes = CommandHelpers.Yes();
+        var start = new CliCommand("start-empty", "Let a new cluster serve without restoring its predecessor") { _groups, yes };
+        return start.WithAction(async parsed =>
+        {
+            if (parsed.GetValue(yes))
+            {
+                return await PrintAsync(parsed, HttpMethod.Post, $"/archive/start-empty{QueryOf(parsed)}", static response =>
+                    response["started"]!.AsArray().Select(static group => $"{group}: started").DefaultIfEmpty("no group was waiting"));
+            }
+
+            await parsed.Error().WriteLineAsync(
+                "the waiting groups would serve without their predecessors' data, whose archive is kept; add --yes to proceed");
+            return ExitCode.Failure;
+        });
+    }
+
+    private CliCommand WithTarget(CliCommand command)
+    {
+        Array.ForEach<Option>([_latest, _time, _index, _groups, _timeline], command.Add);
+        return command;
+    }
+
+    private string ExportPath(ParseResult parsed)
+    {
+        var time = ParseTime(_time.Name, parsed.GetValue(_time));
+        var index = parsed.GetValue(_index);
+        bool[] targets = [parsed.GetValue(_latest), time is not null, index is not null];
+        return targets.Count(static isGiven => isGiven) == 1
+            ? $"/archive/export{QueryOf(parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)))}"
+            : throw new UsageException("give exactly one of --latest, --time and --index");
+    }
+
+    private string[] GroupsOf(ParseResult parsed) => BackupCommands.TargetsOf(options.UrlsOf(parsed), parsed.All(_groups));
+
+    private string QueryOf(ParseResult parsed, params (string Name, string? Value)[] parameters) =>
+        BackupCommands.Query(GroupsOf(parsed), parameters);
+
+    /// <summary>An operator who restores a lost cluster must not believe that its partitioned groups are back too.</summary>
+    private async Task NameOmittedAsync(ParseResult parsed, BackupManifest manifest)
+    {
+        if (GroupsOf(parsed).Length > 0)
+        {
+            return;
+        }
+
+        using var servers = options.ServersOf(parsed);
+        var omitted = (await servers.GetJsonAsync("/groups", CancellationToken.None))["groups"]!.AsArray()
+            .Select(static group => $"{group!["name"]}")
+            .Except(manifest.Groups.Select(static group => group.Name));
+        foreach (var group in omitted)
+        {
+            await parsed.Error().WriteLineAsync(
+                $"group '{group}' is not included, because its log is not archived; restore it with 'raftctl backup restore'");
+        }
+    }
+
+    private async Task<int> PrintAsync(
+        ParseResult parsed, HttpMethod method, string path, Func<JsonObject, IEnumerable<string>> linesOf)
+    {
+        using var servers = new FailoverHttpClient(options.UrlsOf(parsed), ListTimeout);
+        var response = await servers.SendJsonAsync(method, path, CancellationToken.None);
+        await parsed.Output().WriteLineAsync(
+            parsed.GetValue(options.AsJson) ? response.ToString() : string.Join(Environment.NewLine, linesOf(response)));
+        return ExitCode.Success;
+    }
+}

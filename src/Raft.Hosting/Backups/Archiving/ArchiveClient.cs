@@ -1,0 +1,202 @@
+using Raft.Backups.Archiving;
+using Raft.Backups.Stores;
+
+namespace Raft.Backups;
+
+/// <summary>
+/// Reads the log archive, which can rebuild a group as it was at any moment of the last days (docs/operations/archive.md). Inject
+/// it, or use <c>RaftRuntime.Archive</c>, in a server or a client that has the groups' state machines. Thread-safe.
+/// </summary>
+/// <remarks>A replay builds a second copy of a group's state in this process, so only one runs at a time.</remarks>
+/// <example><code>
+/// await using var file = File.Create("before.raftbackup");
+/// await archive.ExportAsync(file, new ArchiveTarget { Time = DateTimeOffset.UtcNow.AddMinutes(-5) });
+/// </code></example>
+public sealed class ArchiveClient
+{
+    /// <summary>The most commands that <see cref="ListCommandsAsync"/> returns.</summary>
+    public const int MaxCommands = 10_000;
+
+    private readonly ImmutableArray<GroupBackup> _groups;
+    private readonly ImmutableArray<ArchivedGroupReader> _readers;
+    private readonly Func<string, string> _whyNotArchived;
+    private int _isReplaying;
+
+    internal ArchiveClient(
+        IEnumerable<GroupBackup> groups, IEnumerable<ArchivedGroupReader> readers, Func<string, string> whyNotArchived)
+    {
+        _groups = [.. groups];
+
+        // As in any backup, entities come last.
+        _readers = [.. readers.OrderBy(static reader => reader.Group.Backup.Kind == BackupGroupKind.Entities)];
+        _whyNotArchived = whyNotArchived;
+    }
+
+    /// <summary>Compresses and encrypts an exported backup.</summary>
+    internal ObjectCodec Codec { get; init; } = ObjectCodec.Unencrypted;
+
+    /// <summary>Lists what the archive can restore, including the periods of this cluster's predecessors.</summary>
+    /// <param name="groups">The names of the groups; null or empty for all that are archived.</param>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    /// <returns>The periods of each group, oldest first. No object is read, so a damaged one is not noticed.</returns>
+    /// <exception cref="BackupException">A group is unknown or not archived, or the store has failed.</exception>
+    public async Task<IReadOnlyList<ArchivePeriod>> ListPeriodsAsync(
+        IReadOnlyList<string>? groups = null, CancellationToken cancellationToken = default)
+    {
+        var listed = new List<ArchivePeriod>();
+        foreach (var reader in Select(groups ?? []))
+        {
+            var own = (await reader.FindConfigurationAsync(cancellationToken).ConfigureAwait(false)).Identity;
+            var periods = await reader.TranslateAsync(() => reader.ListPeriodsAsync(cancellationToken)).ConfigureAwait(false);
+            listed.AddRange(periods.Select(one => new ArchivePeriod(
+                reader.Group.Name, one.Timeline.Name, one.First.Index, one.First.Time, one.Last.Index, one.Last.Time)
+            {
+                IsForeign = !own.IsNone && one.Timeline.Group != own,
+            }));
+        }
+
+        return listed;
+    }
+
+    /// <summary>
+    /// Replays the archive to a target, and writes the result as an ordinary backup. The cluster does not change. Pass the backup
+    /// to <see cref="BackupClient.RestoreAsync(Stream, RestoreOptions?, CancellationToken)"/>, or take single rows from it.
+    /// </summary>
+    /// <param name="backup">The stream, which need not be seekable.</param>
+    /// <param name="target">The moment to replay to.</param>
+    /// <param name="options">The groups, by default all that are archived, and the receiver of the progress.</param>
+    /// <param name="cancellationToken">Cancels the replay.</param>
+    /// <returns>The backup's contents. Each part has the index and the time of its last entry.</returns>
+    /// <exception cref="BackupException">
+    /// The target is not covered or is ambiguous; an object is missing, damaged or foreign, or needs another key; the replay
+    /// fails, differs from the replicas' hash, or does not fit; or another replay is running. Discard what was written.
+    /// </exception>
+    public async Task<BackupManifest> ExportAsync(
+        Stream backup, ArchiveTarget target, BackupOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(backup);
+        ArgumentNullException.ThrowIfNull(target);
+        BackupManifest manifest = null!;
+        await Codec.EncodeAsync(backup, WriteAsync, cancellationToken).ConfigureAwait(false);
+        return manifest;
+
+        async Task WriteAsync(Stream output) =>
+            manifest = await ExportAsync(new ArchiveWriter(output), target, options ?? new(), cancellationToken)
+                .ConfigureAwait(false);
+    }
+
+    /// <summary>Lists a group's commands around a time, oldest first, to find the moment before a mistake.</summary>
+    /// <param name="group">The group's name; null if only one is archived.</param>
+    /// <param name="around">A target with a <see cref="ArchiveTarget.Time"/>, which the archive must cover.</param>
+    /// <param name="within">How far before and after that time to list, at most 30 days.</param>
+    /// <param name="match">A text that a command's description must contain, in any case; null for all commands.</param>
+    /// <param name="limit">The maximum number of commands, at most <see cref="MaxCommands"/>; 100 by default.</param>
+    /// <param name="cancellationToken">Cancels the replay.</param>
+    /// <exception cref="BackupException">An argument is invalid, or as for <c>ExportAsync</c>.</exception>
+    public async Task<IReadOnlyList<ArchivedCommand>> ListCommandsAsync(
+        string? group, ArchiveTarget around, TimeSpan within, string? match = null, int limit = 100,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(around);
+        Require(around is { Time: not null, Index: null }, "commands are listed around a time");
+        Require(within >= TimeSpan.Zero && within.TotalDays <= 30, $"the span must be between 0 and 30 days, but is {within}");
+        Require(limit is > 0 and <= MaxCommands, $"the limit must be between 1 and {MaxCommands}, but is {limit}");
+        var reader = RequireOne(Select(group is null ? [] : [group]), "commands are listed for one group");
+        var listing = new CommandListing(reader, match, limit);
+        return await ReplayAsync(() => reader.TranslateAsync(() => listing.RunAsync(around, within, cancellationToken)))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Lets new groups serve without a restore. They wait while the store has their predecessors' archives, or cannot be listed.
+    /// Those archives are kept.
+    /// </summary>
+    /// <param name="groups">The names of the groups; null or empty for all.</param>
+    /// <param name="cancellationToken">Cancels the wait for their leaders.</param>
+    /// <returns>The names of the groups that were waiting.</returns>
+    /// <exception cref="BackupException">A group is unknown, or has no leader. The call is idempotent.</exception>
+    public async Task<IReadOnlyList<string>> StartEmptyAsync(
+        IReadOnlyList<string>? groups = null, CancellationToken cancellationToken = default)
+    {
+        var opened = new List<string>();
+        foreach (var group in new BackupClient(_groups).Select(new BackupOptions { Groups = groups ?? [] }))
+        {
+            try
+            {
+                if (await group.OpenAsync(group.Client.Settings.Timeout, cancellationToken).ConfigureAwait(false))
+                {
+                    opened.Add(group.Name);
+                }
+            }
+            catch (RaftRequestException failure)
+            {
+                throw new BackupException($"failed to start group '{group.Name}': {failure.Message}", failure.Outcome, failure);
+            }
+        }
+
+        return opened;
+    }
+
+    /// <summary>
+    /// Returns how long the archive keeps a value that is deleted now: until the next base is older than the retention, and the
+    /// base after that is written. It is null if none of the groups is archived.
+    /// </summary>
+    internal TimeSpan? FindRetention(IReadOnlyList<string> groups) =>
+        _readers.FirstOrDefault(reader => groups.Contains(reader.Group.Name))?.Group.Settings is { } settings
+            ? settings.Retention + (2 * settings.BaseInterval)
+            : null;
+
+    internal async Task<BackupManifest> ExportAsync(
+        ArchiveWriter backup, ArchiveTarget target, BackupOptions options, CancellationToken cancellationToken)
+    {
+        Require(target.Time is null || target.Index is null, "a target has a time or an index, but not both");
+        var readers = Select(options.Groups);
+        if (target.Index is not null || target.Timeline is not null)
+        {
+            RequireOne(readers, "an index and a timeline belong to one group");
+        }
+
+        var export = new ArchiveExport(backup, target, options.Progress, readers[0].Group.Time, cancellationToken);
+        return await ReplayAsync(() => export.RunAsync(readers)).ConfigureAwait(false);
+    }
+
+    private static void Require(bool condition, string problem)
+    {
+        if (!condition)
+        {
+            throw new BackupException(problem);
+        }
+    }
+
+    private static ArchivedGroupReader RequireOne(ImmutableArray<ArchivedGroupReader> readers, string reason)
+    {
+        Require(readers.Length == 1, $"{reason}; name one of {string.Join(", ", readers.Select(static one => one.Group.Name))}");
+        return readers[0];
+    }
+
+    private ImmutableArray<ArchivedGroupReader> Select(IReadOnlyList<string> names)
+    {
+        var groups = new BackupClient(_groups).Select(new BackupOptions { Groups = names });
+        var readers = _readers.RemoveAll(reader => !groups.Contains(reader.Group.Backup));
+        var missing = groups.FirstOrDefault(group => !readers.Any(reader => reader.Group.Backup == group));
+        if (missing is not null && (names.Count > 0 || readers.IsEmpty))
+        {
+            throw new BackupException($"the log of group '{missing.Name}' is not archived: {_whyNotArchived(missing.Name)}");
+        }
+
+        return readers;
+    }
+
+    private async Task<T> ReplayAsync<T>(Func<Task<T>> replay)
+    {
+        Require(Interlocked.Exchange(ref _isReplaying, 1) == 0, "this process is already replaying the archive; try again later");
+        try
+        {
+            return await replay().ConfigureAwait(false);
+        }
+        finally
+        {
+            Volatile.Write(ref _isReplaying, 0);
+        }
+    }
+}

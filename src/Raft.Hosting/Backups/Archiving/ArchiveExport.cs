@@ -1,0 +1,161 @@
+using System.IO.Hashing;
+using System.Text;
+using Raft.Actors.StateMachine.Replaying;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Backups.Archiving;
+
+/// <summary>Replays the archives of some groups to a target, one at a time, and writes the results as an ordinary backup.</summary>
+internal sealed class ArchiveExport(
+    ArchiveWriter backup, ArchiveTarget target, IProgress<BackupProgress>? progress, TimeProvider time,
+    CancellationToken cancellationToken)
+{
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
+
+    private volatile BackupProgress _progress = new("listing the archive", 0, 0);
+
+    public async Task<BackupManifest> RunAsync(IReadOnlyList<ArchivedGroupReader> readers)
+    {
+        try
+        {
+            var periods = await ReportWhileAsync(Task.WhenAll(
+                readers.Select(reader => reader.TranslateAsync(() => reader.SelectAsync(target, cancellationToken)))))
+                .ConfigureAwait(false);
+            var id = IdOf(periods);
+            await backup.WriteAsync(RecordKind.Header, ArchiveFormat.Write(id), cancellationToken).ConfigureAwait(false);
+            var groups = new List<BackupGroup>();
+            foreach (var (reader, period) in readers.Zip(periods))
+            {
+                var share = (Done: groups.Count, Total: readers.Count);
+                groups.Add(await reader.TranslateAsync(() => ExportAsync(reader, period, share)).ConfigureAwait(false));
+            }
+
+            var times = groups.ConvertAll(group => target.Time ?? group.Parts[0].Time!.Value);
+            var manifest = new BackupManifest(id, times.Min(), times.Max(), [.. groups]);
+            await backup.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
+            return manifest;
+        }
+        catch (BackupException failure) when (backup.Bytes > 0)
+        {
+            await backup.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), cancellationToken)
+                .ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>The same moment gets the same ID, because an interrupted restore of entities continues only with that.</summary>
+    private Guid IdOf(Period[] periods)
+    {
+        var moments = periods.Select(period => FormattableString.Invariant(
+            $"{period.Timeline.Name} {target.Time?.ToUnixTimeMilliseconds() ?? target.Index ?? period.Last.Index};"));
+        return new Guid(XxHash128.Hash(Encoding.UTF8.GetBytes(string.Concat(moments))));
+    }
+
+    private async Task<BackupGroup> ExportAsync(ArchivedGroupReader reader, Period period, (int Done, int Total) share)
+    {
+        var group = reader.Group;
+        Report("loading a base", 0);
+        var loaded = await ReportWhileAsync(reader.LoadAsync(period, target, target, null, cancellationToken))
+            .ConfigureAwait(false);
+        var (replay, header, log, plan) = loaded;
+        await using var disposal = replay.ConfigureAwait(false);
+        await ReportWhileAsync(ApplyAsync()).ConfigureAwait(false);
+        var (view, part) = await replay.RunAsync(replica => TakeView(replica, group.Backup.Selection, share.Done + 1))
+            .ConfigureAwait(false);
+        using (view)
+        {
+            await backup.WriteAsync(RecordKind.Part, default, cancellationToken).ConfigureAwait(false);
+            var summary = await group.Backup.SummarizeAsync(WriteBlocksAsync()).ConfigureAwait(false);
+            part = part with { Time = plan.Last.Time, Events = summary.Events, LastOffset = summary.LastOffset };
+        }
+
+        return new BackupGroup(group.Name, group.Backup.Kind, [part])
+        {
+            Identity = period.Timeline.Group.ToString(),
+            StateMachine = header.StateMachine,
+            Unconfirmed = plan.Dispute ?? header.Unconfirmed,
+        };
+
+        void Report(string activity, double fraction) =>
+            _progress = new BackupProgress($"{group.Name}: {activity}", backup.Bytes, (share.Done + fraction) / share.Total);
+
+        async Task<bool> ApplyAsync()
+        {
+            long? first = null;
+            await foreach (var segment in log.ReadAsync(cancellationToken).ConfigureAwait(false))
+            {
+                var index = segment.Entries[0].Index;
+                first ??= index;
+                Report($"replaying entry {index} of {plan.Last.Index}", (double)(index - first) / (plan.Last.Index + 1 - first.Value));
+                await replay.ApplyAsync(segment.Entries, plan, []).ConfigureAwait(false);
+            }
+
+            return true;
+        }
+
+        async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteBlocksAsync()
+        {
+            using var blocks = Guard(() => view.Blocks().GetEnumerator());
+            while (Guard(blocks.MoveNext))
+            {
+                var digest = part.Digest.Add(blocks.Current.Span);
+                part = part with { Bytes = digest.Bytes, Checksum = digest.Checksum };
+                await backup.WriteAsync(RecordKind.Block, blocks.Current, cancellationToken).ConfigureAwait(false);
+                yield return blocks.Current;
+            }
+        }
+    }
+
+    private static (IStateMachineSnapshot View, BackupPart Part) TakeView(
+        ScratchReplica replica, ReadOnlyMemory<byte> selection, int number)
+    {
+        var state = replica.State;
+        var part = new BackupPart(number, state.LastApplied, state.Version, 0, 0) { LogTime = state.Sessions.Time };
+        return (state.TakeView(selection), part);
+    }
+
+    /// <summary>Runs the application's code that writes its state, whose exceptions fail only this export.</summary>
+    private static T Guard<T>(Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception failure)
+        {
+            throw new ReplayException($"the replayed state cannot be stored: {failure.Message}", failure);
+        }
+    }
+
+    /// <summary>Waits for work that writes nothing, and reports its progress, which also keeps a connection open.</summary>
+    private async Task<T> ReportWhileAsync<T>(Task<T> work)
+    {
+        try
+        {
+            while (true)
+            {
+                await ((Task)work).WaitAsync(ReportInterval, time, CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (work.IsCompleted)
+                {
+                    return await work.ConfigureAwait(false);
+                }
+
+                progress?.Report(_progress);
+                await backup.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(_progress), cancellationToken)
+                    .ConfigureAwait(false);
+            }
+        }
+        catch when (!work.IsFaulted && !work.IsCanceled)
+        {
+            // The backup's reader is gone. The work still owns a replica and its directory, which the next replay needs.
+            await ((Task)work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (work.IsCompletedSuccessfully && await work.ConfigureAwait(false) is LoadedReplay abandoned)
+            {
+                await abandoned.Replay.DisposeAsync().ConfigureAwait(false);
+            }
+
+            throw;
+        }
+    }
+}

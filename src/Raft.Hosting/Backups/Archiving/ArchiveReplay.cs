@@ -1,0 +1,177 @@
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.StateMachine.Replaying;
+using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Restore;
+using Raft.Settings;
+using Raft.Tables;
+
+namespace Raft.Backups.Archiving;
+
+/// <summary>What the replay of a group needs of its process.</summary>
+/// <param name="CreateMachine">Creates an empty state machine, which publishes its changes to the given feed.</param>
+/// <param name="Settings">The settings of the group's servers.</param>
+/// <param name="Directory">The directory for a state on disk, which the replay creates and deletes; null in a simulation.</param>
+internal sealed record ReplayEnvironment(Func<ChangeFeed, IStateMachine> CreateMachine, RaftSettings Settings, string? Directory);
+
+/// <summary>Rebuilds a group's state from its archive in a <see cref="ScratchReplica"/>, which its disposal discards.</summary>
+internal sealed class ArchiveReplay : IAsyncDisposable
+{
+    private readonly ArchivedGroup _group;
+    private readonly ReplayEnvironment _environment;
+    private readonly CancellationToken _cancellationToken;
+    private readonly RestoreResources _resources;
+    private readonly TaskCompletionSource<object> _stopped;
+    private readonly IActorRef _actor;
+
+    public ArchiveReplay(ArchivedGroup group, ReplayEnvironment environment, CancellationToken cancellationToken)
+    {
+        _group = group;
+        _environment = environment;
+        _cancellationToken = cancellationToken;
+        _resources = environment.Directory is { } directory ? RestoreResources.In(directory) : RestoreResources.Unlimited;
+        _stopped = group.Client.Environment.NewResponse();
+        DeleteDirectory(environment.Directory);
+        if (environment.Directory is not null)
+        {
+            PrivateFiles.CreateDirectory(environment.Directory);
+        }
+
+        var props = ScratchActor.ParentProps(CreateReplica(), () => _stopped.TrySetResult(this));
+        _actor = group.System.ActorOf(props, $"replay-{group.Client.Environment.NewId()}");
+    }
+
+    public static void DeleteDirectory(string? directory)
+    {
+        if (Directory.Exists(directory))
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+
+    /// <summary>Loads a base.</summary>
+    /// <param name="folder">Its timeline.</param>
+    /// <param name="stored">The base.</param>
+    /// <param name="onStateBlock">Also receives the state machine's own blocks; null if nobody does.</param>
+    public async Task<BaseHeader> LoadAsync(TimelineFolder folder, StoredBase stored, Action<ReadOnlyMemory<byte>>? onStateBlock)
+    {
+        var name = await RunAsync(static replica =>
+        {
+            replica.Open();
+            return replica.State.StateMachineName;
+        }).ConfigureAwait(false);
+        var loaded = await folder.ReadAsync(stored, LoadBlockAsync, _cancellationToken).ConfigureAwait(false);
+        await RunAsync(static replica => replica.CompleteLoad()).ConfigureAwait(false);
+        return loaded;
+
+        async Task LoadBlockAsync(BaseHeader header, ReadOnlyMemory<byte> block)
+        {
+            if (header.StateMachine != name)
+            {
+                throw new ReplayException(
+                    $"the archive is of the state machine '{header.StateMachine}', but the group has '{name}'. If the class was "
+                    + $"only renamed, start the group with raft.state-machine.name = {header.StateMachine}");
+            }
+
+            if (await RunAsync(replica => replica.Load(block)).ConfigureAwait(false))
+            {
+                onStateBlock?.Invoke(block);
+            }
+        }
+    }
+
+    public Task ApplyAsync(ImmutableArray<LogEntry> entries, ReplayPlan plan, ImmutableArray<PendingReply> replies)
+    {
+        var expected = _environment.Settings.Integrity.CheckReplay ? plan.Expected : null;
+        return RunAsync(replica => replica.Apply(entries, plan.Skips, expected, replies));
+    }
+
+    /// <summary>Runs a step on the replica's thread.</summary>
+    /// <exception cref="ReplayException">The step has thrown, or the process is short of memory or disk space.</exception>
+    public async Task<T> RunAsync<T>(Func<ScratchReplica, T> step)
+        where T : notnull
+    {
+        RequireRoom();
+        var response = new ResponseTask(_actor, static _ => true, _group.Client.Environment);
+        _actor.Tell(new ScratchStep(replica => step(replica)), response);
+        var first = await Task.WhenAny(response.Response, _stopped.Task).WaitAsync(_cancellationToken).ConfigureAwait(false);
+        return await first.ConfigureAwait(false) switch
+        {
+            Status.Failure { Cause: ReplayException known } => throw known,
+            Status.Failure { Cause: var cause } => throw new ReplayException($"the state machine failed: {cause.Message}", cause),
+            T result when first == response.Response => result,
+            _ => throw new ReplayException("the process is stopping"),
+        };
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _group.System.Stop(_actor);
+        await _stopped.Task.ConfigureAwait(false);
+        DeleteDirectory(_environment.Directory);
+    }
+
+    private Task<bool> RunAsync(Action<ScratchReplica> step) => RunAsync(replica =>
+    {
+        step(replica);
+        return true;
+    });
+
+    /// <summary>The process may also run the group's server, which the replay must not starve.</summary>
+    private void RequireRoom()
+    {
+        const string Remedy = "or replay in a process that is only a client (docs/operations/archive.md)";
+        if (_resources.FindHeapShortage(0) is not null)
+        {
+            throw new ReplayException($"the replayed state does not fit into this process's memory; raise its limit, {Remedy}");
+        }
+
+        if (_environment.Directory is { } directory && Directory.EnumerateFileSystemEntries(directory).Any()
+            && Disks.Measure(directory) is var (free, total)
+            && free < Math.Min(2 * _environment.Settings.Admission.DiskReserve, total / 2))
+        {
+            throw new ReplayException($"the disk of {directory} has only {free} bytes left; enlarge it, {Remedy}");
+        }
+    }
+
+    private ReplicaEnvironment CreateReplica()
+    {
+        // Without checks, the replica neither hashes its state in the background nor takes itself for a member.
+        var settings = _environment.Settings with
+        {
+            ServerId = new ServerId("replay"),
+            Integrity = _environment.Settings.Integrity with { CheckInterval = TimeSpan.Zero },
+        };
+        var feed = new ChangeFeed(0);
+        var files = new TransientReplicaFiles(static () => throw new InvalidOperationException("a replay repairs no state"));
+        var noSnapshots = new SnapshotSource(ActorRefs.Nobody, new(settings.PersistenceId), default, default, Seed: 0);
+
+        // The layer has its own memory, or the replayed rows would count toward the quota of the process's live groups.
+        return new ReplicaEnvironment(
+            CreateMachine, RaftSerialization.CodecOf(_group.System), settings, noSnapshots, CreateStateDirectory, Failed: null,
+            new ServerMetrics(settings.Group, settings.ServerId), files, FixedBuild: "replay", _resources,
+            new RepairSpace(0, null, files), feed, new SharedWithNode(), new TypedLayer(), ApplyClock: null);
+
+        IStateMachine CreateMachine()
+        {
+            var machine = _environment.CreateMachine(feed);
+            var other = _environment.CreateMachine(new ChangeFeed(0));
+            if (ReferenceEquals(machine, other))
+            {
+                throw new ReplayException(
+                    $"the factory of {machine.GetType().Name} returns one instance, so a replay would change the server's state; "
+                    + "let it create a new one each time");
+            }
+
+            (other as IDurableStateMachine)?.Dispose();
+            return machine;
+        }
+
+        string CreateStateDirectory() =>
+            _environment.Directory is { } parent ? PrivateFiles.CreateDirectory(Path.Combine(parent, "state")) : "simulated";
+    }
+}

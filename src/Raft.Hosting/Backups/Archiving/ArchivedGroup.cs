@@ -1,0 +1,47 @@
+using Akka.Event;
+using Raft.Backups.Stores;
+
+namespace Raft.Backups.Archiving;
+
+/// <summary>A group whose log is archived, and what its archiver and its replays share.</summary>
+/// <param name="System">The actor system of the group's client.</param>
+/// <param name="Backup">The group's client, and its way of backing up.</param>
+/// <param name="Store">The store that holds the archive.</param>
+/// <param name="Settings">The intervals, and the number of bases to keep.</param>
+internal sealed record ArchivedGroup(ActorSystem System, GroupBackup Backup, IObjectStore Store, ArchiveSettings Settings)
+{
+    public string Name => Backup.Name;
+
+    public RaftClient Client => Backup.Client;
+
+    public TimeProvider Time => Client.Environment.Time;
+
+    public ILoggingAdapter Log { get; } = Logging.GetLogger(System, typeof(ArchivedGroup));
+
+    public Task<ImmutableArray<TimelineFolder>> ListTimelinesAsync(CancellationToken cancellationToken) =>
+        TimelineFolder.ListAsync(Store, Name, cancellationToken);
+}
+
+/// <summary>The settings of the log archive.</summary>
+/// <param name="Interval">The time between two segments while the group has writes.</param>
+/// <param name="BaseInterval">The time between two bases.</param>
+/// <param name="Keep">How many of those intervals stay restorable.</param>
+internal sealed record ArchiveSettings(TimeSpan Interval, TimeSpan BaseInterval, int Keep)
+{
+    private static readonly TimeSpan Century = TimeSpan.FromDays(36_500);
+
+    /// <summary>The lag beyond which the archive is unhealthy. It allows for a failover and a few retries.</summary>
+    public TimeSpan MaxLag => TimeSpan.FromSeconds(10) + (5 * Interval);
+
+    /// <summary>The time for which every moment stays restorable.</summary>
+    public TimeSpan Retention => TimeSpan.FromSeconds(Math.Min(Keep * BaseInterval.TotalSeconds, Century.TotalSeconds));
+
+    /// <summary>The size beyond which a segment is closed early, in bytes.</summary>
+    public int SegmentBytes { get; init; } = 8 * 1024 * 1024;
+
+    /// <summary>
+    /// How often an idle group archives an empty entry. That proves that nothing has happened up to then, and that the store
+    /// still accepts writes.
+    /// </summary>
+    public TimeSpan IdleInterval { get; init; } = TimeSpan.FromMinutes(1);
+}

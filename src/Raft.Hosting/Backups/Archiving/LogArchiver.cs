@@ -1,0 +1,359 @@
+using Akka.Event;
+using Raft.Actors.Client;
+using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Archiving;
+
+namespace Raft.Backups.Archiving;
+
+/// <summary>
+/// Archives a group's log while this process's server leads it (docs/internals/archive.md). On a follower, it learns from the
+/// leader how far the archive has got, so that the server retains the rest and reports the same lag.
+/// </summary>
+/// <remarks>One task runs its steps. Any thread may call <see cref="Describe"/>.</remarks>
+/// <param name="group">The group.</param>
+/// <param name="server">This process's server of the group.</param>
+internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
+{
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
+
+    // A new leader must take over soon, and a new group waits for its archiver before it serves.
+    private static readonly TimeSpan ElectionPollInterval = TimeSpan.FromMilliseconds(100);
+
+    private volatile Observation _observed = new(new ArchiveStatus { Lag = TimeSpan.Zero }, group.Time.GetTimestamp());
+    private Leadership? _leading;
+    private bool _isLagKnown;
+
+    private TimeProvider Time => group.Time;
+
+    /// <summary>Returns the archive's status. Its lag grows by itself, so a step that hangs cannot hide.</summary>
+    public ArchiveStatus Describe()
+    {
+        var observed = _observed;
+        var lag = observed.Status.Lag!.Value + Time.GetElapsedTime(observed.At);
+        var problem = observed.Status.Problem;
+        if (problem is null && lag > group.Settings.MaxLag)
+        {
+            problem = $"the log archive is {(long)lag.TotalSeconds} s behind, and a loss of all servers would cost that: "
+                + (observed.Failure ?? $"{group.Store.Location} is too slow, or the group has no leader");
+        }
+
+        return observed.Status with { Lag = lag, Problem = problem };
+    }
+
+    /// <summary>Archives until it is cancelled. It never fails.</summary>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            var startedAt = Time.GetTimestamp();
+            var pause = await TryStepAsync(stopping).ConfigureAwait(false) - Time.GetElapsedTime(startedAt);
+            if (pause > TimeSpan.Zero)
+            {
+                await Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        if (_leading is { } leading)
+        {
+            await leading.Maintenance.StopAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>After <see cref="RunAsync"/>, archives the rest, because the next leader may be stopped too.</summary>
+    public async Task FlushAsync(CancellationToken timeout)
+    {
+        var hasMore = _leading is not null;
+        while (hasMore && !timeout.IsCancellationRequested)
+        {
+            hasMore = await TryStepAsync(timeout, isLast: true).ConfigureAwait(false) == TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>Runs one step, and returns the time from its start to that of the next.</summary>
+    private async Task<TimeSpan> TryStepAsync(CancellationToken stopping, bool isLast = false)
+    {
+        try
+        {
+            return await StepAsync(isLast, stopping).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            // Whatever has failed, archiving must go on. The lag and the health check report it.
+            if (!stopping.IsCancellationRequested)
+            {
+                Report(failure.Message);
+            }
+
+            return group.Settings.Interval;
+        }
+    }
+
+    private async Task<TimeSpan> StepAsync(bool isLast, CancellationToken stopping)
+    {
+        var readAt = Time.GetTimestamp();
+        var log = await ReadAsync(_leading?.LastIndex, group.Settings.SegmentBytes, stopping).ConfigureAwait(false);
+        if (log is null)
+        {
+            return ElectionPollInterval;
+        }
+
+        if (_leading is { } leading && log.IsLeader && log.Term == leading.Term)
+        {
+            if (log.PreviousTerm is not null)
+            {
+                return await ContinueAsync(leading, log, readAt, stopping).ConfigureAwait(false);
+            }
+
+            group.Log.Warning(
+                "The log archive of {Group} has a gap after index {Index}, because the log was compacted before it could be "
+                + "archived. It continues with a new base",
+                group.Name, leading.LastIndex);
+        }
+
+        if (_leading is { } ended)
+        {
+            _leading = null;
+            await ended.Maintenance.StopAsync().ConfigureAwait(false);
+        }
+
+        if (isLast)
+        {
+            return ElectionPollInterval;
+        }
+
+        if (!log.IsLeader)
+        {
+            return await FollowAsync(log, stopping).ConfigureAwait(false);
+        }
+
+        if (log.IsAwaitingRestore)
+        {
+            return await OpenUnlessSuccessorAsync(log, stopping).ConfigureAwait(false);
+        }
+
+        _leading = await TakeOverAsync(log, stopping).ConfigureAwait(false);
+        return TimeSpan.Zero;
+    }
+
+    /// <summary>Asks the server for its log, and returns null if it is down. The readiness check reports that.</summary>
+    private async Task<AppliedLog?> ReadAsync(long? after, int maxBytes, CancellationToken stopping)
+    {
+        // The archive's last entry stays in the log too, because the next leader compares the two.
+        var request = new ReadAppliedLog(_observed.Status.LastIndex - 1) { After = after, MaxBytes = maxBytes };
+        try
+        {
+            return await server.AskRemoteAsync(request, RequestTimeout, stopping).ConfigureAwait(false) as AppliedLog;
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<TimeSpan> FollowAsync(AppliedLog log, CancellationToken stopping)
+    {
+        if (log.LeaderAddress is not { } leader)
+        {
+            return ElectionPollInterval;
+        }
+
+        var askedAt = Time.GetTimestamp();
+        var request = new AddressedRequest(leader, new GetStatus());
+        try
+        {
+            var response = await group.Client.Actor.AskRemoteAsync(request, PeerTimeout, stopping).ConfigureAwait(false);
+            if (response is RaftStatus { Role: RaftRole.Leader, Archive: { Lag: not null } status })
+            {
+                _observed = new Observation(status, askedAt);
+                _isLagKnown = true;
+            }
+            else if (response is RaftStatus { Role: RaftRole.Leader } other)
+            {
+                _observed = _observed with { Failure = $"the leader {other.ServerId} does not archive it; check its settings" };
+            }
+        }
+        catch (AskTimeoutException)
+        {
+            return ElectionPollInterval;
+        }
+
+        return log.IsAwaitingRestore ? ElectionPollInterval : PeerTimeout;
+    }
+
+    /// <summary>Lets a new group serve, unless the store has the archive of an earlier group of its name.</summary>
+    private async Task<TimeSpan> OpenUnlessSuccessorAsync(AppliedLog log, CancellationToken stopping)
+    {
+        const string Waits = "the group is new, and refuses requests";
+        const string StartEmpty = "'raftctl archive start-empty' (docs/operations/archive.md)";
+        string problem;
+        try
+        {
+            var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
+            if (timelines.All(folder => folder.Timeline.Group == log.Group))
+            {
+                await group.Backup.OpenAsync(RequestTimeout, stopping).ConfigureAwait(false);
+                _observed = new Observation(new ArchiveStatus { Lag = TimeSpan.Zero }, Time.GetTimestamp());
+                return TimeSpan.Zero;
+            }
+
+            problem = $"{Waits}, because {group.Store.Location} has the log archive of its predecessor. Run 'raftctl archive "
+                + $"restore --latest', or {StartEmpty}";
+        }
+        catch (IOException failure)
+        {
+            problem = $"{Waits} until it knows whether it replaces a lost one, but {group.Store.Location} cannot be listed: "
+                + $"{failure.Message.TrimEnd('.')}. Fix that, or run {StartEmpty}";
+        }
+
+        if (problem != _observed.Status.Problem)
+        {
+            group.Log.Warning("Group {Group} waits for an operator: {Reason}", group.Name, problem);
+        }
+
+        _observed = new Observation(new ArchiveStatus { Lag = TimeSpan.Zero, Problem = problem }, Time.GetTimestamp());
+        return PeerTimeout;
+    }
+
+    /// <summary>Continues the newest timeline whose last entry is in this leader's log, or else begins one.</summary>
+    private async Task<Leadership> TakeOverAsync(AppliedLog log, CancellationToken stopping)
+    {
+        var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
+
+        // After a forced recovery, the abandoned servers may still be running, and writing to their timeline.
+        var own = timelines.RemoveAll(
+            one => one.Timeline.Group != log.Group || one.Timeline.Recoveries != Timeline.RecoveriesOf(log.Term));
+        foreach (var folder in Enumerable.Reverse(own))
+        {
+            if (await folder.FindLastSegmentAsync(stopping).ConfigureAwait(false) is { } last
+                && await HasEntryAsync(last.Last, stopping).ConfigureAwait(false)
+                && await CanReadAsync(folder, last, stopping).ConfigureAwait(false))
+            {
+                // Checking the whole timeline takes a while, and the previous leader has found it whole.
+                var wasHealthy = _observed.Status is { Problem: null, FromTimestamp: > 0 };
+                return Lead(folder, last.Last.Index, wasHealthy ? _observed.Status.FromTimestamp : null);
+            }
+        }
+
+        var timeline = Timeline.Create(log.Group, log.Term, Time.GetUtcNow(), group.Client.Environment.NewId());
+        group.Log.Info("Began the timeline {Timeline} in the log archive of {Group}", timeline.Name, group.Name);
+        return Lead(new TimelineFolder(group.Store, group.Name, timeline), log.LastApplied, restorableFrom: null);
+
+        Leadership Lead(TimelineFolder folder, long lastIndex, long? restorableFrom)
+        {
+            _observed = _observed with { Status = _observed.Status with { LastIndex = lastIndex, Problem = null } };
+            var maintenance = new TimelineMaintenance(group, folder, log.Term, () => _observed.Status.LastIndex ?? 0);
+            maintenance.Start(restorableFrom);
+            return new Leadership(log.Term, folder, maintenance) { LastIndex = lastIndex, WrittenAt = Time.GetTimestamp() };
+        }
+    }
+
+    /// <summary>
+    /// Returns whether this server has applied exactly that entry. Index and term do not prove it: volumes that were rolled back
+    /// together elect leaders of the same terms again.
+    /// </summary>
+    private async Task<bool> HasEntryAsync(LogPosition position, CancellationToken stopping)
+    {
+        var log = await ReadAsync(position.Index - 1, maxBytes: 0, stopping).ConfigureAwait(false)
+            ?? throw new IOException("the server does not respond");
+        return log.Entries is [var entry, ..] && LogPosition.Of(entry) == position;
+    }
+
+    /// <summary>The previous leader may have had another key. This server could then not restore what it would report.</summary>
+    private async Task<bool> CanReadAsync(TimelineFolder folder, StoredSegment segment, CancellationToken stopping)
+    {
+        try
+        {
+            await folder.ReadAsync(segment, stopping).ConfigureAwait(false);
+            return true;
+        }
+        catch (InvalidDataException invalid)
+        {
+            group.Log.Warning("Failed to continue the log archive of {Group}: {Reason}", group.Name, invalid.Message);
+            return false;
+        }
+    }
+
+    private async Task<TimeSpan> ContinueAsync(Leadership leading, AppliedLog log, long readAt, CancellationToken stopping)
+    {
+        if (log.Entries is [var first, ..])
+        {
+            var skips = log.Skips.RemoveAll(skip => skip.At < first.Index);
+            await leading.Folder.WriteAsync(new Segment(log.PreviousTerm!.Value, log.Entries, skips), stopping)
+                .ConfigureAwait(false);
+            leading.LastIndex = log.Entries[^1].Index;
+            leading.LastTimestamp = log.Entries[^1].Timestamp;
+            leading.WrittenAt = readAt;
+        }
+        else if (leading.LastIndex < log.LastApplied)
+        {
+            throw new IOException($"the server cannot read entry {leading.LastIndex + 1} from its journal");
+        }
+        else if (Time.GetElapsedTime(leading.WrittenAt) >= group.Settings.IdleInterval)
+        {
+            // If the leader refuses the entry, as one with a full log does, the archive is still complete.
+            group.Client.Actor.Tell(new ApplyBarrier(), ActorRefs.Nobody);
+            leading.WrittenAt = readAt;
+        }
+
+        var isBehind = leading.LastIndex < log.LastApplied;
+        var coverage = leading.Maintenance.Coverage;
+        Observe(leading, coverage, isBehind, readAt);
+        if (isBehind)
+        {
+            return TimeSpan.Zero;
+        }
+
+        // The status reports a missing base until the next step.
+        var awaitsBase = coverage is { RestorableFrom: null, Failure: null } && log.Entries.IsEmpty;
+        return awaitsBase ? ElectionPollInterval : group.Settings.Interval;
+    }
+
+    /// <summary>Updates the status after a successful step. The lag shrinks only if a base leads to the last segment.</summary>
+    private void Observe(Leadership leading, TimelineCoverage coverage, bool isBehind, long readAt)
+    {
+        if (_observed.Failure is not null)
+        {
+            group.Log.Info("Resumed archiving the log of {Group}", group.Name);
+        }
+
+        var status = _observed.Status with { LastIndex = leading.LastIndex, Problem = coverage.Failure };
+        if (coverage.RestorableFrom is not { } from)
+        {
+            var problem = coverage.Failure ?? "the log archive has no base from which the latest writes can be restored yet";
+            _observed = new Observation(status with { Problem = problem }, _observed.At);
+            return;
+        }
+
+        var to = Math.Max(leading.LastTimestamp, coverage.RestorableTo);
+        var backlog = TimeSpan.FromMilliseconds(isBehind ? Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds() - to) : 0);
+        status = status with { Lag = backlog, FromTimestamp = from, ToTimestamp = Math.Max(to, status.ToTimestamp) };
+        _observed = new Observation(status, readAt);
+        _isLagKnown = true;
+    }
+
+    private void Report(string failure)
+    {
+        if (_observed.Failure is null)
+        {
+            group.Log.Warning("Failed to archive the log of {Group}, and keeps trying: {Reason}", group.Name, failure);
+        }
+
+        // A process that has just started does not know for how long the archive has been behind.
+        var problem = _isLagKnown ? _observed.Status.Problem : $"the log cannot be archived: {failure}";
+        _observed = _observed with { Failure = failure, Status = _observed.Status with { Problem = problem } };
+    }
+
+    /// <summary>The status, with the lag that it had at a timestamp, and the reason why the last step has failed.</summary>
+    private sealed record Observation(ArchiveStatus Status, long At, string? Failure = null);
+
+    /// <summary>The timeline that this server writes in one term.</summary>
+    private sealed record Leadership(long Term, TimelineFolder Folder, TimelineMaintenance Maintenance)
+    {
+        public long LastIndex { get; set; }
+
+        public long LastTimestamp { get; set; }
+
+        public long WrittenAt { get; set; }
+    }
+}

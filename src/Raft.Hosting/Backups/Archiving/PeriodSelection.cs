@@ -1,0 +1,110 @@
+namespace Raft.Backups.Archiving;
+
+/// <summary>Selects the period that a target means, or refuses the target if there is none, or more than one.</summary>
+internal static class PeriodSelection
+{
+    /// <param name="all">The periods of all groups that have had this name.</param>
+    /// <param name="own">The identity of the group that runs now; none if it is unknown.</param>
+    /// <param name="target">The target.</param>
+    /// <exception cref="BackupException">The target is not restorable, or is ambiguous.</exception>
+    public static Period Select(IReadOnlyList<Period> all, GroupIdentity own, ArchiveTarget target)
+    {
+        var periods = all.Where(period => period.Timeline.Name == (target.Timeline ?? period.Timeline.Name)).ToList();
+        if (periods.Count == 0)
+        {
+            throw new BackupException(target.Timeline is null
+                ? "the archive has no base of it. Check raft.backup.url, or name only the other groups"
+                : $"the archive has no base in a timeline '{target.Timeline}'; see 'raftctl archive list'");
+        }
+
+        if (target.Time is { } time)
+        {
+            return SelectByTime(periods, own, time);
+        }
+
+        periods = OfNewestGroup(periods, own);
+        return target.Index is { } index ? SelectByIndex(periods, index) : Newest(periods);
+    }
+
+    /// <summary>
+    /// Refuses a period as the latest if the archive shows later writes that it cannot restore, because an object is missing, or
+    /// a base was never finished. An operator may accept that loss, but must know of it.
+    /// </summary>
+    /// <param name="period">The selected period.</param>
+    /// <param name="ends">The last entry of each timeline that the target allows, listed before the periods were.</param>
+    /// <param name="own">The identity of the group that runs now; none if it is unknown.</param>
+    /// <exception cref="BackupException">There are such writes.</exception>
+    public static void RequireLatest(Period period, IEnumerable<(Timeline Timeline, LogPosition Last)> ends, GroupIdentity own)
+    {
+        var selected = period.Timeline;
+        foreach (var (timeline, last) in ends)
+        {
+            var isLater = timeline.Group == selected.Group
+                ? (timeline.Recoveries, last.Timestamp, last.Index)
+                    .CompareTo((selected.Recoveries, period.Last.Timestamp, period.Last.Index)) > 0
+                : selected.Group != own && last.Timestamp > period.Last.Timestamp;
+            if (isLater)
+            {
+                throw new BackupException(
+                    $"the archive has entries up to {last}, but can restore only up to {period.Last}, because an object of "
+                    + $"timeline {timeline.Name} is missing or was never written. To do without the later writes, use --index "
+                    + $"{period.Last.Index} --timeline {selected.Name}");
+            }
+        }
+    }
+
+    // After a forced recovery, the abandoned servers may have gone on for a while, but the recovered history is the group's.
+    private static Period Newest(IEnumerable<Period> periods) =>
+        periods.MaxBy(static period => (period.Timeline.Recoveries, period.Last.Timestamp, period.Last.Index))!;
+
+    private static Period SelectByTime(List<Period> periods, GroupIdentity own, DateTimeOffset time)
+    {
+        var timestamp = time.ToUnixTimeMilliseconds();
+        var covering = periods.FindAll(period => period.First.Timestamp <= timestamp && timestamp <= period.Last.Timestamp);
+        if (covering.Count == 0)
+        {
+            throw OutOfRange(ArchiveNames.Format(time), periods, static position => position.Timestamp, timestamp);
+        }
+
+        return Newest(OfNewestGroup(covering, own));
+    }
+
+    private static Period SelectByIndex(List<Period> periods, long index) =>
+        periods.FindAll(period => period.First.Index <= index && index <= period.Last.Index) switch
+        {
+            [] => throw OutOfRange($"index {index}", periods, static position => position.Index, index),
+            [var only] => only,
+            var several => throw Ambiguous($"several timelines have an index {index}, as after a forced recovery", several),
+        };
+
+    /// <summary>Returns the running group's periods, or else those of its last predecessor.</summary>
+    private static List<Period> OfNewestGroup(List<Period> periods, GroupIdentity own)
+    {
+        if (periods.FindAll(period => period.Timeline.Group == own) is [_, ..] ownPeriods)
+        {
+            return ownPeriods;
+        }
+
+        var newest = periods.MaxBy(static period => period.Last.Timestamp)!.Timeline.Group;
+        var selected = periods.FindAll(period => period.Timeline.Group == newest);
+
+        // A predecessor has ended before its successor began. Otherwise two clusters have shared the URL.
+        var start = selected.Min(static period => period.First.Timestamp);
+        var concurrent = periods.FindAll(period => period.Timeline.Group != newest && period.Last.Timestamp >= start);
+        return concurrent.Count == 0
+            ? selected
+            : throw Ambiguous("several clusters have archived it at the same time", [Newest(selected), .. concurrent]);
+    }
+
+    private static BackupException Ambiguous(string reason, List<Period> periods) => new(
+        $"{reason}. Choose one with --timeline: "
+        + string.Join("; ", periods.Select(static period => $"{period.Timeline.Name}, from {period.First} to {period.Last}")));
+
+    private static BackupException OutOfRange(string target, List<Period> periods, Func<LogPosition, long> valueOf, long value)
+    {
+        var before = periods.Select(static period => period.Last).Where(end => valueOf(end) < value).OrderBy(valueOf).TakeLast(1);
+        var after = periods.Select(static period => period.First).Where(start => valueOf(start) > value).OrderBy(valueOf).Take(1);
+        return new BackupException(
+            $"the archive does not cover {target}. The nearest that it can restore is {string.Join(", or ", before.Concat(after))}");
+    }
+}

@@ -1,0 +1,123 @@
+using Akka.Configuration;
+using Raft.Actors.Storage;
+using Raft.Backups;
+using Raft.Backups.Archiving;
+using Raft.Settings;
+
+namespace Raft.Hosting;
+
+/// <summary>Connects a runtime's groups to the log archive: it runs their archivers, and creates the client that reads it.</summary>
+internal sealed class ProcessArchive
+{
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly RuntimeSettings _settings;
+    private readonly List<Func<Task>> _stops = [];
+
+    public ProcessArchive(RaftRuntime runtime)
+    {
+        _settings = runtime.Settings;
+        var readers = new List<ArchivedGroupReader>();
+        foreach (var backup in runtime.Backups.Groups)
+        {
+            var definition = _settings.Builder.FindGroup(backup.Name)!;
+            var server = runtime.Servers.Find(started => started.Settings.Group == backup.Name);
+            if (WhyNotArchived(_settings, definition) is { } reason)
+            {
+                var status = new ArchiveStatus { NotArchived = reason };
+                server?.Metrics?.DescribeArchive = _settings.Archive is null ? null : () => status;
+                continue;
+            }
+
+            var group = new ArchivedGroup(runtime.ActorSystem, backup, runtime.BackupStore!, _settings.Archive!);
+            readers.Add(new ArchivedGroupReader(group, () => CreateReplayEnvironment(definition, server?.Settings)));
+            if (server is not null)
+            {
+                // A replay that a crash has interrupted has left a copy of the state.
+                ArchiveReplay.DeleteDirectory(DirectoryOf(server.Settings));
+                var archiver = new LogArchiver(group, server.Actor);
+                server.Metrics!.DescribeArchive = archiver.Describe;
+                Start(archiver, runtime.ActorSystem);
+            }
+        }
+
+        Client = new ArchiveClient(
+            runtime.Backups.Groups, readers, name => WhyNotArchived(_settings, _settings.Builder.FindGroup(name)!)!)
+        {
+            Codec = _settings.BackupCodec,
+        };
+    }
+
+    public ArchiveClient Client { get; }
+
+    /// <summary>Returns why a group's log is not archived; null if it is.</summary>
+    public static string? WhyNotArchived(RuntimeSettings settings, GroupDefinition group)
+    {
+        if (settings.Archive is null)
+        {
+            return settings.BackupUrl is null ? "raft.backup.url is not set" : "raft.backup.archive-log is off";
+        }
+
+        if (BackupSettings.ReadExceptGroups(settings.Config).Contains(group.Name))
+        {
+            return "it is listed in raft.backup.except-groups";
+        }
+
+        if (group.IsPartitioned)
+        {
+            return "a partitioned group gets only the scheduled backups";
+        }
+
+        if (group.NewMachine is null)
+        {
+            return "this process does not have its state machine";
+        }
+
+        // A replay would write to wherever the state machine persists itself.
+        return ReadSettings(settings, group.Name).Snapshots.RestoreOnStart
+            ? null
+            : "its state machine persists itself (raft.snapshots.restore-on-start = off), so it gets only the scheduled backups";
+    }
+
+    /// <summary>Archives what this process's leaders have applied, as far as a moment allows, and stops. Idempotent.</summary>
+    public Task StopAsync() => Task.WhenAll(_stops.Select(static stop => stop()));
+
+    private static RaftSettings ReadSettings(RuntimeSettings settings, string group) => RaftSettings.Create(
+        settings.IsClientOnly ? ConfigurationFactory.ParseString("raft.server-id = replay").WithFallback(settings.Config) : settings.Config,
+        group);
+
+    private void Start(LogArchiver archiver, ActorSystem system)
+    {
+        var stopping = new CancellationTokenSource();
+        var running = Task.Run(() => archiver.RunAsync(stopping.Token));
+        var stopped = new Lazy<Task>(async () =>
+        {
+            using var timeout = new CancellationTokenSource(FlushTimeout);
+            await stopping.CancelAsync().ConfigureAwait(false);
+
+            // A folder on a disk that hangs does not notice a cancellation.
+            await FlushAsync(timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        });
+        _stops.Add(() => stopped.Value);
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-archiver", async () =>
+        {
+            await stopped.Value.ConfigureAwait(false);
+            return Akka.Done.Instance;
+        });
+        system.RegisterOnTermination(stopping.Cancel);
+
+        async Task FlushAsync(CancellationToken timeout)
+        {
+            await running.ConfigureAwait(false);
+            await archiver.FlushAsync(timeout).ConfigureAwait(false);
+        }
+    }
+
+    private string DirectoryOf(RaftSettings server) =>
+        Path.Combine(RaftStorage.DirectoryOf(_settings.Config, server.Group), server.ServerId.Value, "replay");
+
+    private ReplayEnvironment CreateReplayEnvironment(GroupDefinition group, RaftSettings? server) => new(
+        feed => ServiceContainer.Create(_settings.Services, services => group.NewMachine!(services, feed)),
+        server ?? ReadSettings(_settings, group.Name),
+        server is null ? Path.Combine(Path.GetTempPath(), $"raft-replay-{Guid.NewGuid():N}") : DirectoryOf(server));
+}
