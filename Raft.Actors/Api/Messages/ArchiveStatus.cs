@@ -30,6 +30,9 @@ public sealed record ArchiveStatus
     /// <summary>The index of the last entry that is stored in the archive; null if it is not known.</summary>
     [Key(5)] internal long? LastIndex { get; init; }
 
+    /// <summary>The timeline in which a base leads to that entry; null if none is known to.</summary>
+    [Key(6)] internal string? Timeline { get; init; }
+
     private static DateTimeOffset? TimeOf(long timestamp) =>
         timestamp > 0 && timestamp <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
             ? DateTimeOffset.FromUnixTimeMilliseconds(timestamp)

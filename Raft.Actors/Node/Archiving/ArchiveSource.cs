@@ -15,15 +15,16 @@ namespace Raft.Actors.Node.Archiving;
 /// </remarks>
 internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateMachineProxy machine)
 {
-    private long? _retainAfter;
+    private long _retainAfter;
     private long _reads;
 
     /// <summary>
     /// The index after which the archive needs the entries; null if it needs none. Followers retain them too, because one may
-    /// have to continue the archive. A server that has just started retains all until its archiver has asked the leader.
+    /// have to continue the archive. What the archiver knows may be outdated, or nothing yet, so an index before the log's start
+    /// retains all that is left. The compactor limits that, as it does for a follower.
     /// </summary>
     public long? RetainAfter =>
-        state.Settings.IsLogArchived && state.Disk.Shortage is null ? _retainAfter ?? state.Log.BaseIndex : null;
+        state.Settings.IsLogArchived && state.Disk.Shortage is null ? Math.Max(_retainAfter, state.Log.BaseIndex) : null;
 
     public void OnRead(ReadAppliedLog request)
     {

@@ -80,6 +80,12 @@ internal sealed class StateExports(
 
     private RaftFailure? TryStartExporter(ReadOnlyMemory<byte> selection, long index, string name, out IActorRef exporter)
     {
+        if (OpenExport.IsWholeReplica(selection) && !state.Replacement.IsIntact)
+        {
+            exporter = ActorRefs.Nobody;
+            return new SnapshotNotFound("it has lost the upload of a restore that is in progress");
+        }
+
         state.Commit();
         IStateMachineSnapshot view;
         try

@@ -69,7 +69,7 @@ internal sealed class ScratchReplica : IReplicaControl, IDisposable
                 + "state; it must keep all its data in the directory that it is given");
         }
 
-        disk.Commit(State.Bookmark.Write(State.Sessions));
+        disk.Commit(State.WriteBookmark());
     }
 
     /// <summary>Loads the next block of an image, and returns whether it is one of the state machine's own.</summary>

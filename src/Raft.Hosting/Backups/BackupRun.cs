@@ -156,7 +156,7 @@ internal sealed class BackupRun(
                 }
 
                 await ReportAsync($"{Group}: {failure.Message}").ConfigureAwait(false);
-                await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
+                await time.DelayAsync(RetryDelay, cancellationToken).ConfigureAwait(false);
             }
         }
     }

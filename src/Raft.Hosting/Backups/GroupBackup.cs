@@ -70,7 +70,7 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
                 return wasWaiting;
             }
 
-            await Task.Delay(OpenPollInterval, time, cancellationToken).ConfigureAwait(false);
+            await time.DelayAsync(OpenPollInterval, cancellationToken).ConfigureAwait(false);
         }
 
         throw new RaftRequestException(

@@ -97,7 +97,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
             // A follower learns the commit index a moment after the leader.
             for (var i = 1; i < OpenAttempts && response is Unavailable; i++)
             {
-                await Task.Delay(OpenRetryDelay, client.Time, cancellationToken).ConfigureAwait(false);
+                await client.Time.DelayAsync(OpenRetryDelay, cancellationToken).ConfigureAwait(false);
                 response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
             }
 

@@ -537,6 +537,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. VerdictInputs,
         .. JournalReads,
         .. LowLevel,
+        .. Archiving,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
             "        replica.Changes?.Restored(Revision);\n", string.Empty, "plain"),
         ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")

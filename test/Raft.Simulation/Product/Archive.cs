@@ -16,6 +16,19 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
 
     public bool IsConfirmed { get; private set; } = true;
 
+    /// <summary>The index of the last group's first part.</summary>
+    public long Index { get; private set; }
+
+    /// <summary>Reads the backup that a replay of one service's log archive has written, without judging it.</summary>
+    public static async Task<Archive> ReadAsync(byte[] bytes, Service service, BackupManifest manifest)
+    {
+        var archive = new Archive(bytes, [service]) { Index = manifest.Groups[0].Parts[0].Index };
+        var blocks = await new ArchiveReader(new MemoryStream(bytes)).BlocksOfAsync(manifest.Groups[0].Parts[0], default)
+            .Select(static block => block.ToArray()).ToListAsync();
+        service.Keys.ForEach(key => archive.Lists[key] = service.Read(key, blocks, archive));
+        return archive;
+    }
+
     /// <summary>Writes a backup, and judges its contents like the result of a read.</summary>
     /// <exception cref="BackupException">The backup failed.</exception>
     public static async Task<Archive> WriteAsync(
@@ -33,6 +46,7 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
             var known = archive.Divergences.Count;
             var service = services.Single(service => service.Name == group.Name);
             await archive.ReadAsync(reader, service, group, start);
+            archive.Index = group.Parts[0].Index;
             archive.IsConfirmed &= group.Unconfirmed is null;
             cluster.Coverage.Count(group.Unconfirmed is null ? "backup confirmed" : "backup unconfirmed", group.Name);
             cluster.Trace("backup", group.Unconfirmed ?? string.Empty);

@@ -38,6 +38,9 @@ internal sealed record ClusterPlan(
     /// <summary>Whether a typed service also takes <see cref="Readings"/>, and reschedules its timers in more ways.</summary>
     public bool HasWideWorkload { get; init; }
 
+    /// <summary>Whether the unpartitioned groups archive their logs to a <see cref="SimulatedBucket"/>.</summary>
+    public bool IsArchived { get; init; }
+
     /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
     public IEnumerable<string> Options => new[]
     {
@@ -45,12 +48,13 @@ internal sealed record ClusterPlan(
         Servers > 3 ? "large" : null,
         HasLeaderLeases ? "leases" : null,
         HasWideWorkload ? "wide" : null,
+        IsArchived ? "archive" : null,
         Features.Count == 1 ? "single" : null,
         Features.Any(static feature => feature.Partitions > 0) ? "partitioned" : "plain",
     }.OfType<string>();
 
     public static ImmutableArray<string> OptionNames { get; } =
-        ["list", "discovery", "large", "leases", "wide", "single", "plain", "partitioned"];
+        ["list", "discovery", "large", "leases", "wide", "archive", "single", "plain", "partitioned"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];
@@ -114,6 +118,7 @@ internal sealed record ClusterPlan(
             ApplyOnFollower = deployment.Pick(ApplyOnFollower.Redirect, ApplyOnFollower.Forward),
             HasLeaderLeases = deployment.Chance(0.3),
             HasWideWorkload = SeededRandom.Stream(seed, "wide workload").Chance(0.5),
+            IsArchived = SeededRandom.Stream(seed, "archive").Chance(0.3) && features.Exists(static one => one.Partitions == 0),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
             WatchBytes = random.Pick(1000, 5000, 4 << 20),

@@ -118,6 +118,12 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await CheckReplicasAsync(service, bound);
         }
 
+        foreach (var archiving in Services.Select(static service => service.Archiving).OfType<LogArchiving>())
+        {
+            await RequireAsync(bound, _ => archiving.FindUnhealthy());
+            await archiving.CheckFinallyAsync();
+        }
+
         if (Services is [TypedService { IsPartitioned: false } typed])
         {
             await typed.Effects.Transfers.CheckAsync();

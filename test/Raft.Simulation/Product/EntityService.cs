@@ -41,7 +41,8 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
             .Where(stored => stored.Entity == key.Name).Select(WriteOf),
     ];
 
-    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new EntityLog(new Store(replica!), feed);
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) =>
+        new EntityLog(replica is null ? new MemoryEventStore() : new Store(replica), feed);
 
     protected override void StartClients()
     {

@@ -39,9 +39,13 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     public object? Apply(in Command command)
     {
         CheckClock(command);
-        State = State with { Revision = command.Revision, Divergence = replica!.Divergence?.Id ?? State.Divergence };
-        service.OnHeld(replica, State.Divergence);
-        service.OnUsed(replica, State.Divergence);
+        State = State with { Revision = command.Revision, Divergence = replica?.Divergence?.Id ?? State.Divergence };
+        if (replica is not null)
+        {
+            service.OnHeld(replica, State.Divergence);
+            service.OnUsed(replica, State.Divergence);
+        }
+
         if ((command.Value as string)?.Split(' ') is not [var key, var write])
         {
             State = State with { DueAt = State.DueAt <= command.LogTime ? null : State.DueAt };
@@ -49,7 +53,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         }
 
         var number = long.Parse(write, CultureInfo.InvariantCulture);
-        var isRewritten = replica.Rewrite is ({ } before, var journal) && journal == replica.Disk.Durable.Journal
+        var isRewritten = replica?.Rewrite is ({ } before, var journal) && journal == replica.Disk.Durable.Journal
             && command.Term <= before.Term && command.Timestamp < before.Timestamp;
         State = State with
         {
@@ -57,7 +61,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
             DueAt = State.DueAt ?? command.LogTime + (long)TimerDelay.TotalMilliseconds,
         };
         service.Order.OnAppended(key, Array.ConvertAll(ListOf(key), Math.Abs));
-        replica.MayHitDamage(0.05);
+        replica?.MayHitDamage(0.05);
 
         // Sessions retain results, so a diverged result would outlive a restore of the state.
         return JsonSerializer.Serialize(PageOf(key) with { Divergence = 0 });

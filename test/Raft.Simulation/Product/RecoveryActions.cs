@@ -11,11 +11,14 @@ internal static class RecoveryActions
 
     public static async Task RestoreAsync(StepRun run)
     {
-        if (PickService(run, static _ => true) is not { } service || PickArchive(run, service) is not { } archive)
+        if (PickService(run, static _ => true) is { } service && PickArchive(run, service) is { } archive)
         {
-            return;
+            await RestoreAsync(run, service, archive);
         }
+    }
 
+    public static async Task RestoreAsync(StepRun run, Service service, Archive archive)
+    {
         var pausing = run.Random.Chance(0.4) ? (service as TypedService)?.Operator : null;
         await ExclusivelyAsync(run, service, () => pausing?.WhilePausedAsync(ReplaceAsync) ?? ReplaceAsync());
 
@@ -369,7 +372,7 @@ internal static class RecoveryActions
         service.IsClosed = false;
     }
 
-    private static Task CloseAsync(Service service)
+    public static Task CloseAsync(Service service)
     {
         service.IsClosed = true;
         return service.Cluster.UntilAsync(() => service.PendingCalls == 0);
@@ -510,6 +513,7 @@ internal static class RecoveryActions
     {
         // The archive says that it is unconfirmed, and the operator takes it anyway.
         archive.Divergences.ForEach(static divergence => divergence.IsAccepted = true);
+        service.Archiving?.AllowOpening();
         var client = new BackupClient(service.Cluster.Services.Select(static one => one.Backup).OfType<GroupBackup>());
         try
         {

@@ -53,6 +53,9 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
 
     public BackupRules Backups => field ??= new BackupRules(this);
 
+    /// <summary>The service's log archive; null if it has none.</summary>
+    public LogArchiving? Archiving { get; private set; }
+
     public List<KeyHistory> Keys { get; } = [];
 
     public List<Rewind> Rewinds { get; } = [];
@@ -110,6 +113,8 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
 
     public void Start()
     {
+        var isArchived = cluster.Plan.IsArchived && !IsPartitioned && cluster.Services.Contains(this);
+        Archiving = isArchived ? new LogArchiving(this, feed => NewMachine(null, feed)) : null;
         Deploy();
 
         // The HTTP gateway gives each attempt the whole timeout.
@@ -117,6 +122,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         Partitions = IsPartitioned ? PartitionClient.Start(System, settings) : null;
         Admin = Partitions?.MapGroup ?? RaftClient.Start(System, settings);
         StartClients();
+        Archiving?.StartChecks();
         foreach (var caller in Enumerable.Range(0, Callers))
         {
             cluster.Spawn(() => CallRepeatedlyAsync(caller));
@@ -128,6 +134,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
     {
         State?.Processes.ForEach(static process => process.Kill());
         _groups.Clear();
+        Archiving?.OnDeploying();
         Deployment = new Deployment(this);
         Rules = new PartitionRules(cluster.World) { Violations = cluster.Violations, Counts = cluster.Coverage.Counts };
         Rules.OnMoveChanged = OnMoveChanged;
@@ -317,7 +324,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         };
         if (partition == Partition.MapId)
         {
-            environment = Deployment.Connect(server, environment);
+            environment = Deployment.Connect(server, Archiving?.Connect(server, environment) ?? environment);
         }
 
         return replica.Group.IsMap ? environment : WithMachine(replica, Customize(replica, environment));
@@ -328,6 +335,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         if (partition == Partition.MapId)
         {
             Deployment.StartDiscovery(server);
+            Archiving?.StartArchiver(server);
         }
     }
 

@@ -48,6 +48,8 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public Coverage Coverage { get; }
 
+    public SimulatedBucket Bucket => field ??= new SimulatedBucket(this);
+
     public WallClocks Clocks => field ??= new WallClocks(this);
 
     public ImmutableArray<ServerId> Servers { get; }

@@ -33,6 +33,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("damaged row", IsFault: true, TypedSteps.DamageRowAsync),
         new("burst", IsFault: true, TypedSteps.SendBurstAsync),
         new("fatal handler", IsFault: true, TypedSteps.PoisonAsync),
+        new("bad bucket", IsFault: true, SimulatedBucket.FailAsync),
         new("pause effects", IsFault: false, TypedSteps.PauseEffectsAsync),
         new("backup", IsFault: false, RoutineActions.BackUpAsync),
         new("verify", IsFault: false, RoutineActions.VerifyAsync),
@@ -52,6 +53,8 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("restore", IsFault: false, RecoveryActions.RestoreAsync),
         new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongArchiveAsync),
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
+        new("archive restore", IsFault: false, LogArchiving.RestoreMomentAsync),
+        new("archived loss", IsFault: false, LogArchiving.LoseClusterAsync),
         new("new group", IsFault: false, RecoveryActions.BootstrapAgainAsync),
         new("recover", IsFault: false, RecoveryActions.RecoverAsync),
         new("slow start", IsFault: false, PodActions.StallFirstElectionAsync),
@@ -70,7 +73,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     private static readonly ImmutableArray<string> MayLoseEpoch =
     [
         "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "reset", "rebuild",
-        "recover map",
+        "recover map", "archived loss",
     ];
 
     // Until then the groups are still bootstrapping, and most steps would find nothing to act on.
@@ -85,12 +88,18 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     {
         var steps = new List<Step>();
         var isTyped = ClusterPlan.Draw(seed).Features is [("typed", _)];
+        var isArchived = ClusterPlan.Draw(seed).IsArchived;
         var stepsClocks = SeededRandom.Stream(seed, "clocks").Chance(isTyped ? 0.4 : 0.15);
         foreach (var kind in Kinds.Where(kind => isTyped || !stepsClocks || !MayLoseEpoch.Contains(kind.Name)))
         {
             var random = SeededRandom.Stream(seed, $"step {kind.Name}");
             var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence" or "damaged row" or "burst" or "release";
             var isDrawn = kind.Name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
+            if (kind.Name is "bad bucket" or "archive restore" or "archived loss")
+            {
+                isDrawn = isArchived && random.Chance(0.6);
+            }
+
             var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));
             var first = kind.Name == "slow start" ? TimeSpan.FromSeconds(1) : FirstAt + random.Around(interval);
             for (var at = first; isDrawn && at < duration; at += random.Around(interval))

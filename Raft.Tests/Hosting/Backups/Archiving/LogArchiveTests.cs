@@ -336,7 +336,7 @@ public sealed class LogArchiveTests
         var refused = await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(new ArchiveTarget { Index = index }));
 
         Assert.Contains("returns one instance", refused.Message);
-        Assert.Equal(["a", "b"], ((Notes)only.Query(new ReadNotes())!).Keys);
+        Assert.Equal(["a", "b"], ((Notes)only.Query(new ReadNotes())!).Keys.ToList());
     }
 
     [Fact]

@@ -20,7 +20,11 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     // A new leader must take over soon, and a new group waits for its archiver before it serves.
     private static readonly TimeSpan ElectionPollInterval = TimeSpan.FromMilliseconds(100);
 
-    private volatile Observation _observed = new(new ArchiveStatus { Lag = TimeSpan.Zero }, group.Time.GetTimestamp());
+    // A process that has just started does not know for how long the archive has been behind.
+    private volatile Observation _observed = new(
+        new ArchiveStatus { Lag = TimeSpan.Zero, Problem = "the log archive has not been checked since this process started" },
+        group.Time.GetTimestamp());
+
     private Leadership? _leading;
     private bool _isLagKnown;
 
@@ -50,7 +54,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             var pause = await TryStepAsync(stopping).ConfigureAwait(false) - Time.GetElapsedTime(startedAt);
             if (pause > TimeSpan.Zero)
             {
-                await Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Time.DelayAsync(pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -166,7 +170,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             if (response is RaftStatus { Role: RaftRole.Leader, Archive: { Lag: not null } status })
             {
                 _observed = new Observation(status, askedAt);
-                _isLagKnown = true;
+                _isLagKnown = status.Problem is null || _isLagKnown;
             }
             else if (response is RaftStatus { Role: RaftRole.Leader } other)
             {
@@ -193,7 +197,6 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             if (timelines.All(folder => folder.Timeline.Group == log.Group))
             {
                 await group.Backup.OpenAsync(RequestTimeout, stopping).ConfigureAwait(false);
-                _observed = new Observation(new ArchiveStatus { Lag = TimeSpan.Zero }, Time.GetTimestamp());
                 return TimeSpan.Zero;
             }
 
@@ -230,21 +233,26 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
                 && await CanReadAsync(folder, last, stopping).ConfigureAwait(false))
             {
                 // Checking the whole timeline takes a while, and the previous leader has found it whole.
-                var wasHealthy = _observed.Status is { Problem: null, FromTimestamp: > 0 };
-                return Lead(folder, last.Last.Index, wasHealthy ? _observed.Status.FromTimestamp : null);
+                var wasWhole = _observed.Status.Timeline == folder.Timeline.Name;
+                return Lead(folder, last.Last, wasWhole ? _observed.Status.FromTimestamp : null);
             }
         }
 
         var timeline = Timeline.Create(log.Group, log.Term, Time.GetUtcNow(), group.Client.Environment.NewId());
         group.Log.Info("Began the timeline {Timeline} in the log archive of {Group}", timeline.Name, group.Name);
-        return Lead(new TimelineFolder(group.Store, group.Name, timeline), log.LastApplied, restorableFrom: null);
+        return Lead(new TimelineFolder(group.Store, group.Name, timeline), new(log.LastApplied, log.Term, 0), restorableFrom: null);
 
-        Leadership Lead(TimelineFolder folder, long lastIndex, long? restorableFrom)
+        Leadership Lead(TimelineFolder folder, LogPosition last, long? restorableFrom)
         {
-            _observed = _observed with { Status = _observed.Status with { LastIndex = lastIndex, Problem = null } };
+            _observed = _observed with { Status = _observed.Status with { LastIndex = last.Index } };
             var maintenance = new TimelineMaintenance(group, folder, log.Term, () => _observed.Status.LastIndex ?? 0);
             maintenance.Start(restorableFrom);
-            return new Leadership(log.Term, folder, maintenance) { LastIndex = lastIndex, WrittenAt = Time.GetTimestamp() };
+            return new Leadership(log.Term, folder, maintenance)
+            {
+                LastIndex = last.Index,
+                LastTimestamp = last.Timestamp,
+                WrittenAt = Time.GetTimestamp(),
+            };
         }
     }
 
@@ -296,10 +304,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             leading.WrittenAt = readAt;
         }
 
-        var isBehind = leading.LastIndex < log.LastApplied;
         var coverage = leading.Maintenance.Coverage;
-        Observe(leading, coverage, isBehind, readAt);
-        if (isBehind)
+        Observe(leading, coverage, (log.LastApplied, readAt));
+        if (leading.LastIndex < log.LastApplied)
         {
             return TimeSpan.Zero;
         }
@@ -309,15 +316,18 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         return awaitsBase ? ElectionPollInterval : group.Settings.Interval;
     }
 
-    /// <summary>Updates the status after a successful step. The lag shrinks only if a base leads to the last segment.</summary>
-    private void Observe(Leadership leading, TimelineCoverage coverage, bool isBehind, long readAt)
+    /// <summary>
+    /// Updates the status after a successful step. The lag counts from the last time at which the server had applied no more than
+    /// a base and the segments now reach. That needs no wall clock, which may differ from the earlier leaders'.
+    /// </summary>
+    private void Observe(Leadership leading, TimelineCoverage coverage, (long Index, long At) applied)
     {
         if (_observed.Failure is not null)
         {
             group.Log.Info("Resumed archiving the log of {Group}", group.Name);
         }
 
-        var status = _observed.Status with { LastIndex = leading.LastIndex, Problem = coverage.Failure };
+        var status = _observed.Status with { LastIndex = leading.LastIndex, Timeline = null };
         if (coverage.RestorableFrom is not { } from)
         {
             var problem = coverage.Failure ?? "the log archive has no base from which the latest writes can be restored yet";
@@ -325,11 +335,25 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             return;
         }
 
-        var to = Math.Max(leading.LastTimestamp, coverage.RestorableTo);
-        var backlog = TimeSpan.FromMilliseconds(isBehind ? Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds() - to) : 0);
-        status = status with { Lag = backlog, FromTimestamp = from, ToTimestamp = Math.Max(to, status.ToTimestamp) };
-        _observed = new Observation(status, readAt);
-        _isLagKnown = true;
+        var completeAt = _observed.At;
+        var goal = leading.LastIndex >= applied.Index ? applied : leading.Goal ?? applied;
+        leading.Goal = goal;
+        if (leading.LastIndex >= goal.Index)
+        {
+            completeAt = goal.At;
+            status = status with { Lag = TimeSpan.Zero };
+            leading.Goal = goal == applied ? null : applied;
+            _isLagKnown = true;
+        }
+
+        status = status with
+        {
+            Timeline = leading.Folder.Timeline.Name,
+            FromTimestamp = from,
+            ToTimestamp = Math.Max(leading.LastTimestamp, coverage.RestorableTo),
+            Problem = coverage.Failure ?? (_isLagKnown ? null : "the log archive is catching up after a restart"),
+        };
+        _observed = new Observation(status, completeAt);
     }
 
     private void Report(string failure)
@@ -339,7 +363,6 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             group.Log.Warning("Failed to archive the log of {Group}, and keeps trying: {Reason}", group.Name, failure);
         }
 
-        // A process that has just started does not know for how long the archive has been behind.
         var problem = _isLagKnown ? _observed.Status.Problem : $"the log cannot be archived: {failure}";
         _observed = _observed with { Failure = failure, Status = _observed.Status with { Problem = problem } };
     }
@@ -355,5 +378,8 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         public long LastTimestamp { get; set; }
 
         public long WrittenAt { get; set; }
+
+        /// <summary>While the segments are behind, an index that the server had applied, and the timestamp of that.</summary>
+        public (long Index, long At)? Goal { get; set; }
     }
 }

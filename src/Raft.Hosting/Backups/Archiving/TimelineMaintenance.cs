@@ -64,7 +64,7 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
         var pause = TimeSpan.FromMilliseconds(1);
         while (true)
         {
-            await Task.Delay(pause, group.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await group.Time.DelayAsync(pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             try
             {
                 stopping.ThrowIfCancellationRequested();

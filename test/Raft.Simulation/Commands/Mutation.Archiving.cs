@@ -1,0 +1,37 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs in the log archive.</summary>
+internal sealed partial record Mutation
+{
+    private const string LogArchiver = "Backups/Archiving/LogArchiver.cs";
+    private const string TimelineMaintenance = "Backups/Archiving/TimelineMaintenance.cs";
+
+    private static IEnumerable<Mutation> Archiving =>
+    [
+        ForArchive("a new group does not look for its predecessor", LogArchiver,
+            "timelines.All(folder => folder.Timeline.Group == log.Group)", "true", "archived loss"),
+        ForArchive("a timeline continues across a forced recovery", LogArchiver,
+            "one.Timeline.Recoveries != Timeline.RecoveriesOf(log.Term)", "false", "recover"),
+        ForArchive("a leader reports a lag without a base", LogArchiver,
+            "wasWhole ? _observed.Status.FromTimestamp : null", "1L", "bad bucket"),
+        ForArchive("a backlog does not count as lag", LogArchiver,
+            "leading.LastIndex >= goal.Index", "true", "bad bucket"),
+        ForArchive("a segment that was not stored counts", LogArchiver,
+            "var skips = log.Skips", "leading.LastIndex = log.Entries[^1].Index; var skips = log.Skips", "bad bucket"),
+        ForArchive("the retention ignores the age of a base", TimelineMaintenance,
+            "one.Base.Last.Timestamp <= cutoff", "true", "recover"),
+        ForArchive("overlapping segments are applied twice", "Backups/Archiving/ArchivedLog.cs",
+            "segment.Entries[overlap..end]", "segment.Entries[..end]"),
+        ForArchive("a replay goes beyond its index", "Backups/Archiving/ArchivedLog.cs",
+            "!(entry.Index > target.Index)", "!(entry.Index > target.Index + 1)"),
+        ForProduct("archive: a replay starts without the sessions", "StateMachine/Replaying/ScratchReplica.cs",
+            "_sessions.Complete();", "") with { Needs = "archive" },
+        ForProduct("archive: a group that waits accepts commands", "Node/Leader/Proposals/ProposalValidator.cs",
+            "state.Configuration.IsAwaitingRestore && !MayBeRestore(apply, data)", "false") with { Needs = "archive,typed" },
+        ForProduct("archive: a change of the configuration ends the wait", "Api/Model/Configuration.cs",
+            "IsAwaitingRestore = IsAwaitingRestore", "IsAwaitingRestore = false") with { Needs = "archive,archived loss" },
+    ];
+
+    private static Mutation ForArchive(string name, string file, string original, string replacement, string needs = "") =>
+        ForHosting($"archive: {name}", file, original, replacement) with { Needs = $"archive,{needs}" };
+}

@@ -1,0 +1,113 @@
+using Raft.Backups;
+using Raft.Backups.Stores;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>An object store that fails, delays, loses responses, and stores an object long after it has reported a failure.</summary>
+internal sealed class SimulatedBucket(SimulatedCluster cluster)
+{
+    private readonly SortedDictionary<string, byte[]> _objects = new(StringComparer.Ordinal);
+    private readonly SeededRandom _random = SeededRandom.Stream(cluster.World.Seed, "bucket");
+    private Faults _faults = new(FailureRate: 0, TimeSpan.Zero, OnlyWrites: false);
+
+    /// <summary>The objects as they are, at once and without faults.</summary>
+    public IObjectStore Truth => new Connection(this, isAlive: null);
+
+    public static async Task FailAsync(StepRun run)
+    {
+        var bucket = run.Cluster.Bucket;
+        var delay = TimeSpan.FromMilliseconds(run.Random.Pick(0, 0, 300, 3000));
+        var faults = new Faults(run.Random.Pick(0, 0.2, 1, 1), delay, OnlyWrites: run.Random.Chance(0.3));
+        run.Begin(faults.ToString());
+        bucket._faults = faults;
+        await run.WaitAsync();
+        await run.WaitAsync();
+        bucket._faults = bucket._faults == faults ? new(0, TimeSpan.Zero, OnlyWrites: false) : bucket._faults;
+    }
+
+    /// <summary>Returns a process's client. Once the process is dead its calls never return, but those on their way arrive.</summary>
+    public IObjectStore Connect(Func<bool> isAlive) => new Connection(this, isAlive);
+
+    /// <summary>Carries a call to the bucket, and its response back.</summary>
+    private async Task CallAsync(Action effect, bool isWrite, Func<bool> isAlive, CancellationToken cancellationToken)
+    {
+        await StallIfDeadAsync();
+        var faults = cluster.IsHealed || (_faults.OnlyWrites && !isWrite) ? new(0, TimeSpan.Zero, false) : _faults;
+        var delay = TimeSpan.FromMilliseconds(1) + _random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(10) + faults.MaxDelay);
+        var fails = _random.Chance(faults.FailureRate);
+        if (!fails || (isWrite && _random.Chance(0.4)))
+        {
+            // A request whose client has given up may still be waiting in a proxy.
+            var arrival = fails && _random.Chance(0.5) ? _random.Between(delay, TimeSpan.FromSeconds(10)) : delay / 2;
+            cluster.World.Schedule(arrival, null, effect);
+            cluster.Coverage.Add(fails ? "bucket lost a response" : "bucket call");
+        }
+
+        await cluster.Time.DelayAsync(delay + TimeSpan.FromMilliseconds(2), cancellationToken);
+        await StallIfDeadAsync();
+        if (fails)
+        {
+            throw new IOException("a simulated failure of the bucket");
+        }
+
+        Task StallIfDeadAsync() => isAlive() ? Task.CompletedTask : new TaskCompletionSource().Task.WaitAsync(cancellationToken);
+    }
+
+    private sealed record Faults(double FailureRate, TimeSpan MaxDelay, bool OnlyWrites);
+
+    private sealed class Connection(SimulatedBucket bucket, Func<bool>? isAlive) : IObjectStore
+    {
+        public string Location => "bucket";
+
+        public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
+        {
+            using var content = new MemoryStream();
+            await write(content);
+            var bytes = content.ToArray();
+            await CallAsync(() => bucket._objects[key] = bytes, isWrite: true, cancellationToken);
+        }
+
+        public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
+        {
+            byte[]? bytes = null;
+            await CallAsync(() => bytes = bucket._objects.GetValueOrDefault(key), isWrite: false, cancellationToken);
+            return new MemoryStream(bytes ?? throw new FileNotFoundException(key));
+        }
+
+        public async Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken)
+        {
+            ImmutableArray<StoredObject> listed = [];
+            var prefix = $"{folder}/";
+            await CallAsync(() => listed = [.. List().Distinct()], isWrite: false, cancellationToken);
+            return listed;
+
+            IEnumerable<StoredObject> List() =>
+                from one in bucket._objects
+                where one.Key.StartsWith(prefix, StringComparison.Ordinal)
+                let end = one.Key.IndexOf('/', prefix.Length)
+                select end < 0
+                    ? new StoredObject(one.Key[prefix.Length..], one.Value.Length, IsFolder: false)
+                    : new StoredObject(one.Key[prefix.Length..end], 0, IsFolder: true);
+        }
+
+        public Task DeleteAsync(string key, CancellationToken cancellationToken) =>
+            CallAsync(() => bucket._objects.Remove(key), isWrite: true, cancellationToken);
+
+        public void Dispose()
+        {
+            // It has no connections.
+        }
+
+        private Task CallAsync(Action effect, bool isWrite, CancellationToken cancellationToken)
+        {
+            if (isAlive is not null)
+            {
+                return bucket.CallAsync(effect, isWrite, isAlive, cancellationToken);
+            }
+
+            effect();
+            return Task.CompletedTask;
+        }
+    }
+}
