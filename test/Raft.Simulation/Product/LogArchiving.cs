@@ -89,12 +89,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     }
 
     /// <summary>Called before new servers with empty disks replace the service's.</summary>
-    public void OnDeploying()
-    {
-        _mustWait = false;
-        Cluster.Spawn(async () =>
-            _mustWait = !(await TimelineFolder.ListAsync(Cluster.Bucket.Truth, service.Name, default)).IsEmpty);
-    }
+    public void OnDeploying() => _mustWait = Cluster.Bucket.HasFolder($"archive/{service.Name}");
 
     /// <summary>Records that the operator restores the group, or lets it start empty.</summary>
     public void AllowOpening() => _mustWait = false;
@@ -132,12 +127,16 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
     private ArchivedGroup GroupOn(IObjectStore store) => new(Cluster.World.System, service.Backup!, store, Settings);
 
-    private ArchivedGroupReader ReaderOn(IObjectStore store) => new(
-        GroupOn(store),
-        () => new ReplayEnvironment(newMachine, _processes.Values.First().Environment.Settings with
-        {
-            Integrity = new IntegritySettings(),
-        }, Directory: null));
+    private ArchivedGroupReader ReaderOn(IObjectStore store) => new(GroupOn(store), CreateReplayEnvironment);
+
+    private ReplayEnvironment CreateReplayEnvironment()
+    {
+        var settings = _processes.Values.First().Environment.Settings with { Integrity = new IntegritySettings() };
+
+        // A ledger on disk has another class where it belongs to no replica.
+        var name = service is LedgerService { IsDurable: true } ? nameof(DurableLedger) : settings.StateMachineName;
+        return new ReplayEnvironment(newMachine, settings with { StateMachineName = name }, Directory: null);
+    }
 
     private async Task WatchAsync()
     {
@@ -331,8 +330,9 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         _isRestoringLoss = true;
         var lostAt = Cluster.Now;
         service.Deploy();
-        await Cluster.PauseAsync();
         var mustWait = _mustWait;
+        await Cluster.UntilAsync(() => service.Root.Leader is not null);
+        await Cluster.DelayAsync(OperatorDelay);
         var latest = mustWait ? await TryExportAsync(ArchiveTarget.Latest, Cluster.Bucket.Truth) : null;
         foreach (var key in latest is null ? [] : service.Keys)
         {
@@ -349,7 +349,6 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
 
         _isRestoringLoss = false;
-        await Cluster.UntilAsync(() => service.Root.Leader is not null);
         rewind.End = latest is null ? Cluster.Now : rewind.End;
     }
 

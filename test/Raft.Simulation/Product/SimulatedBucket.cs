@@ -26,6 +26,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         bucket._faults = bucket._faults == faults ? new(0, TimeSpan.Zero, OnlyWrites: false) : bucket._faults;
     }
 
+    public bool HasFolder(string folder) => _objects.Keys.Any(key => key.StartsWith($"{folder}/", StringComparison.Ordinal));
+
     /// <summary>Returns a process's client. Once the process is dead its calls never return, but those on their way arrive.</summary>
     public IObjectStore Connect(Func<bool> isAlive) => new Connection(this, isAlive);
 
