@@ -55,7 +55,7 @@ public sealed class StateOnDiskBackupTests : IDisposable
         await Poll.UntilPassedAsync(async () =>
         {
             await First.Client.AdministerAsync(HttpMethod.Post, $"/raft/leader?to={Last.Id}");
-            Assert.Contains("\"role\":\"leader\"", (await Last.Client.GetPathAsync("/raft/status")).Text);
+            Assert.Contains("\"role\": \"leader\"", (await Last.Client.GetPathAsync("/raft/status")).Text);
         });
         Assert.Equal("105", (await Last.Client.GetPathAsync("/count/Linearizable")).Text);
     }
