@@ -5,7 +5,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Restores the in-memory state of one Raft group in steps: check, write, prepare, and complete or cancel. Only
+/// Restores the state of one Raft group in steps: check, write, prepare, and complete or cancel. Only
 /// <see cref="CompleteAsync"/> changes the state. Failures are thrown as <see cref="RaftRequestException"/>.
 /// </summary>
 /// <param name="client">The group's client.</param>

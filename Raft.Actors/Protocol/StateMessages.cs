@@ -40,8 +40,8 @@ internal sealed record StateChunk(
 }
 
 /// <summary>
-/// Identifies the operator interventions (recoveries and skipped entries) that a state reflects. Each one may roll back
-/// applied entries, so an earlier state can be updated incrementally to a later one only if both have the same lineage.
+/// Identifies the operator interventions (recoveries, restores and skipped entries) that a state reflects. Each one may roll
+/// back applied entries, so an earlier state can be updated incrementally to a later one only if both have the same lineage.
 /// </summary>
 /// <param name="Epoch">The revision offset that identifies the state's epoch.</param>
 /// <param name="LastSkip">The index of the last skip entry; 0 if there is none.</param>

@@ -156,10 +156,12 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         {
             ReplaysCommands = _state.Layer is null && _state.Machine is not IDurableStateMachine,
             IsDurable = _state.Machine is IDurableStateMachine,
+            HasOwnBackup = _state.HasOwnBackup,
             LastStop = _marks.Current.LastStop,
             Contract = IContractSource.Of(_state.Machine),
         });
 
+        _preparation.DeleteAbandonedTrial();
         _durable.OpenIfDurable();
         if (_state.SupportedVersion is > 0 and var version)
         {

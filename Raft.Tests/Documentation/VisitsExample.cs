@@ -38,6 +38,37 @@ public sealed class VisitsExample
         group.Servers.ToList().ForEach(group.Kill);
     }
 
+    /// <summary>The trigger does what <c>INSERT OR ROLLBACK</c> does on a conflict.</summary>
+    [Fact]
+    public void A_rollback_of_the_whole_transaction_never_advances_the_bookmark()
+    {
+        using var directory = new TemporaryDirectory();
+        using (var visits = new Visits())
+        {
+            visits.Open(directory.Path);
+            visits.Commit(new byte[] { 1 });
+            using var schema = new SqliteConnection($"Data Source={directory["visits.db"]};Pooling=False");
+            schema.Open();
+            using var trigger = new SqliteCommand(
+                "CREATE TRIGGER bad BEFORE INSERT ON visit WHEN NEW.page = '/bad' BEGIN SELECT RAISE(ROLLBACK, 'no'); END",
+                schema);
+            trigger.ExecuteNonQuery();
+            Visit(visits, "/acknowledged");
+
+            // A state machine that refuses a command would catch a SqliteException, and continue.
+            var conflict = Record.Exception(() => Visit(visits, "/bad"));
+            _ = Record.Exception(() => Visit(visits, "/later"));
+            _ = Record.Exception(() => visits.Commit(new byte[] { 2 }));
+
+            using var reopened = new Visits();
+            Assert.Equal([1], reopened.Open(directory.Path).ToArray());
+            Assert.Equal(0L, reopened.Query("/later"));
+            Assert.IsType<InvalidOperationException>(conflict);
+        }
+
+        static void Visit(Visits visits, string page) => visits.Apply(new Command(1, 1, default, page, default, 0));
+    }
+
     // docs/guide/low-level-state-machines.md: state machine
     public sealed class Visits : IDurableStateMachine
     {
@@ -48,7 +79,7 @@ public sealed class VisitsExample
             var file = new SqliteConnectionStringBuilder { DataSource = Path.Combine(directory, "visits.db") };
             _database = new SqliteConnection($"{file};Pooling=False");
             _database.Open();
-            Run("""
+            Execute("""
                 PRAGMA journal_mode = wal; PRAGMA synchronous = full; PRAGMA fullfsync = on; PRAGMA wal_checkpoint;
                 CREATE TABLE IF NOT EXISTS visit (page TEXT PRIMARY KEY, count INTEGER);
                 CREATE TABLE IF NOT EXISTS bookmark (id INTEGER PRIMARY KEY, bytes BLOB);
@@ -81,7 +112,30 @@ public sealed class VisitsExample
 
         public void Dispose() => _database.Dispose();
 
+        // Some errors roll back the whole transaction, and with it earlier commands. No statement may run after that.
         private object? Run(string sql, params object[] values)
+        {
+            RequireTransaction();
+            try
+            {
+                return Execute(sql, values);
+            }
+            catch (SqliteException failure)
+            {
+                RequireTransaction(failure);
+                throw;
+            }
+        }
+
+        private void RequireTransaction(SqliteException? cause = null)
+        {
+            if (SQLitePCL.raw.sqlite3_get_autocommit(_database.Handle) != 0)
+            {
+                throw new InvalidOperationException("SQLite rolled back all commands since the last commit", cause);
+            }
+        }
+
+        private object? Execute(string sql, params object[] values)
         {
             using var command = new SqliteCommand(sql, _database);
             command.Parameters.AddRange(values.Select((value, index) => new SqliteParameter($"${index + 1}", value)));

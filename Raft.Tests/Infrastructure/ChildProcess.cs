@@ -49,6 +49,11 @@ public sealed class ChildProcess : IDisposable
             return Processes.Applications.PlainApplication.RunAsync(plain).GetAwaiter().GetResult();
         }
 
+        if (arguments is [Hosting.Backups.StateOnDiskBackupTests.Command, "--config", var visits])
+        {
+            return Hosting.Backups.StateOnDiskBackupTests.RunApplication(visits);
+        }
+
         if (arguments is ["bank", "--config", var branch])
         {
             return Processes.BankTests.RunBranch(branch);

@@ -14,6 +14,9 @@ namespace Raft.TestKit;
 /// The same commands are applied to several instances: one at a time; in batches, slightly later and on another thread with
 /// another culture, as on a different server; and with snapshots taken and restored in between. Command results, query
 /// results, fields and snapshots must be identical, as must the bytes of an <see cref="ICanonicalSnapshot"/>.
+/// <para>An <see cref="IDurableStateMachine"/> gets other checks, in temporary directories: a second instance beside the first
+/// restores its snapshot and must then behave alike, a restore must replace everything or roll back, and a restart must resume
+/// from the last commit. Its fields are not compared.</para>
 /// <para>Each command advances the time by a second. A <see cref="TypedStateMachine{TState}"/> has none of these rules, and is
 /// refused with a <see cref="NotSupportedException"/>.</para>
 /// </remarks>
@@ -87,18 +90,25 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
     public string Run(IEnumerable<object> commands)
     {
         object[] all = [.. commands];
+
+        // The first instance shows the kind of state machine, and is then used like any other.
+        var unused = new Queue<IStateMachine>([factory()]);
+        var isDurable = unused.Peek() is IDurableStateMachine;
         var subject = new MachineUnderTest(
-            factory, Queries, IgnoredFields, Snapshot is { } snapshot ? BlocksOf(snapshot) : null, Version)
+            Create, Queries, IgnoredFields, Snapshot is { } snapshot ? BlocksOf(snapshot) : null, Version)
         {
             ComparesSnapshots = ComparesSnapshots,
         };
-        var check = new DeterminismCheck(subject, Describe ?? ValueFormatter.Format);
+        var describe = Describe ?? ValueFormatter.Format;
+        IMachineCheck check = isDurable ? new DurableCheck(subject, describe) : new DeterminismCheck(subject, describe);
         if (check.Run(all) is { } failure)
         {
             throw Minimize(check, all, failure);
         }
 
         return DigestOf(check.Reference.Results, check.Reference.End);
+
+        IStateMachine Create() => unused.TryDequeue(out var first) ? first : factory();
     }
 
     /// <summary>
@@ -137,7 +147,7 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
             : throw new ArgumentException("Snapshot: it is truncated; pass the complete output of WriteSnapshot");
     }
 
-    private StateMachineCheckException Minimize(DeterminismCheck check, IReadOnlyList<object> commands, CheckFailure failure)
+    private StateMachineCheckException Minimize(IMachineCheck check, IReadOnlyList<object> commands, CheckFailure failure)
     {
         var shortest = DeltaDebugging.Reduce(commands, fewer =>
         {

@@ -114,7 +114,7 @@ public sealed record SnapshotSettings
 
     /// <summary>
     /// The maximum size of a snapshot for a manual restore, in bytes (<c>max-restore-bytes</c>). During the upload, every
-    /// server needs three times its size on disk. Must be positive. The default is 4 GiB.
+    /// server needs three times its size on disk. Must be positive. The default is 4 GiB. A state on disk has no such limit.
     /// </summary>
     [Setting(size: true, positive: true)]
     public long MaxRestoreBytes { get; init; }

@@ -11,6 +11,8 @@ namespace Raft;
 /// <see cref="IDisposable.Dispose"/> discards uncommitted changes, which are then replayed from the Raft log.
 /// <para>The library commits before it takes a view and before it starts a restore. During a restore, it applies no commands
 /// and starts no queries. A restore that is disposed without being completed must roll back to that commit.</para>
+/// <para>Before a backup is restored, a second instance tries it in a temporary directory while the first keeps running. Two
+/// instances must therefore share no files and no mutable objects.</para>
 /// <para>After an exception, the library disposes the state machine and opens a new instance. <see cref="Sync"/>, views,
 /// scrubs and the delegates returned by <see cref="BeginQuery"/> run concurrently on other threads, and all finish before
 /// disposal.</para>
@@ -34,8 +36,8 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
     /// restart.
     /// </summary>
     /// <param name="bookmark">
-    /// The library's own state: the last applied entry, log time and client sessions. Store it unmodified. The library never
-    /// changes the buffer.
+    /// The library's own state: the last applied entry, log time, client sessions and the progress of a restore. Store it
+    /// unmodified. The library never changes the buffer.
     /// </param>
     /// <remarks>
     /// The method need not fsync. After a power failure, the state may revert to any commit since the last

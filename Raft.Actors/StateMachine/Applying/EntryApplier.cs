@@ -7,7 +7,6 @@ using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.StateMachine.Verifying;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Storage.Restore;
 
 namespace Raft.Actors.StateMachine.Applying;
 
@@ -219,12 +218,15 @@ internal sealed class EntryApplier(
 
         // Take the views before the entry advances the log time, because that commits an on-disk state.
         response = entry.Kind == EntryKind.Witness ? witnesses.Witness(entry, committed.Journal) : null;
-        AdvanceLogTime(entry);
         if (entry.Kind == EntryKind.CompleteRestore)
         {
+            // An on-disk state is restored in place, and rolls back to this commit if that fails.
+            state.Commit();
+            AdvanceLogTime(entry);
             return TryReplace(entry, out response);
         }
 
+        AdvanceLogTime(entry);
         if (entry.Kind == EntryKind.Transaction)
         {
             return TryCollectTransaction(entry, hasClient: client is not null, out response);
@@ -349,11 +351,7 @@ internal sealed class EntryApplier(
         var backupTime = state.Replacement.LogTime;
         try
         {
-            // The restore was accepted by a leader with in-memory state. On-disk state does not persist the earlier steps of
-            // a restore, so a server with on-disk state would diverge.
-            response = state.Disk is null
-                ? state.Replacement.Complete(entry, state.BeginRestore)
-                : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
+            response = state.Replacement.Complete(entry, state.BeginRestore, isInPlace: state.Disk is not null);
             if (response is SnapshotRestored restored && restored.Index == entry.Index)
             {
                 state.Sessions.SkipTo(backupTime);

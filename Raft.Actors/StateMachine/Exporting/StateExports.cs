@@ -54,7 +54,7 @@ internal sealed class StateExports(
         if (!state.CanExport(open.Selection))
         {
             return new InvalidRequest(open.Selection.IsEmpty
-                ? "the state machine keeps its state on disk; back it up with its database's own tools"
+                ? "the group holds entities, but the client expects another kind of group; add it with AddPersistence"
                 : $"the state machine {state.Machine.GetType()} is not the one that the client expects");
         }
 

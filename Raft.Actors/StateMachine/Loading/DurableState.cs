@@ -80,7 +80,8 @@ internal sealed class DurableState(
         {
             throw new StateDamagedException(
                 $"{directory} has files, but Open returned no bookmark, so it is unknown which commands they include. Commit "
-                + "must store the bookmark. Without another server, move the files away, and import their data with commands");
+                + "must store the bookmark. Without another server, move the files away, and run 'raftctl backup restore'. A "
+                + "copy of the files is not a backup; if there is no other, import its data with commands");
         }
 
         ResumeFrom(bookmark);
@@ -91,7 +92,7 @@ internal sealed class DurableState(
 
         if (state.LastApplied == 0)
         {
-            disk.Commit(state.Bookmark.Write(state.Sessions));
+            disk.Commit(state.WriteBookmark());
             disk.Sync();
         }
 
@@ -115,8 +116,8 @@ internal sealed class DurableState(
     }
 
     /// <summary>
-    /// Loads the last applied index and the sessions from the bookmark, the metadata that is stored with the on-disk state.
-    /// Empty bytes mean a new state.
+    /// Loads the last applied index, the sessions and the progress of a restore from the bookmark, the metadata that is stored
+    /// with the on-disk state. Empty bytes mean a new state.
     /// </summary>
     public void ResumeFrom(ReadOnlyMemory<byte> bytes)
     {
@@ -206,7 +207,7 @@ internal sealed class DurableState(
 
     /// <summary>
     /// Fsyncs the on-disk state, which is already committed up to the checkpoint, and notifies the node once the checkpoint
-    /// is durable.
+    /// is durable. No crash can then return to a restore that has ended, so its upload is deleted.
     /// </summary>
     public void Sync(StoredSnapshot checkpoint)
     {
@@ -218,6 +219,7 @@ internal sealed class DurableState(
 
         var disk = state.Disk!;
         var self = replica.Self;
+        var oldestNeededUpload = state.OldestNeededUpload;
         replica.Workers.Sync(Run, replica.Node);
 
         object Run()
@@ -225,12 +227,26 @@ internal sealed class DurableState(
             try
             {
                 disk.Sync();
-                return new CheckpointReached(checkpoint);
+                return DeleteEndedUploads();
             }
             catch (StateDamagedException damage)
             {
                 self.Tell(damage);
                 return new SnapshotFailed(checkpoint.Number, damage.Message);
+            }
+        }
+
+        object DeleteEndedUploads()
+        {
+            try
+            {
+                replica.Resources.Files?.DeleteUploadsBefore(oldestNeededUpload);
+                return new CheckpointReached(checkpoint);
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                // An erasure relies on the checkpoint to remove this copy of the data.
+                return new SnapshotFailed(checkpoint.Number, $"the upload of a restore was not deleted: {failure.Message}");
             }
         }
     }

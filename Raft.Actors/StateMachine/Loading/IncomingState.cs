@@ -1,5 +1,6 @@
 using System.Buffers;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Loading;
@@ -20,7 +21,11 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
     private readonly FrameReader _frames = new();
     private readonly ArrayBufferWriter<byte> _bookmark = new();
     private IStateMachineRestore? _restore;
+    private DurableUpload? _upload;
     private uint _checksum;
+
+    /// <summary>Opens the file for the upload of a restore in progress, given the state's metadata.</summary>
+    public Func<ReadOnlyMemory<byte>, DurableUpload>? BeginUpload { get; init; }
 
     /// <summary>The number of bytes consumed so far.</summary>
     public long Offset { get; private set; }
@@ -60,7 +65,11 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
     }
 
     /// <inheritdoc />
-    public void Dispose() => _restore?.Dispose();
+    public void Dispose()
+    {
+        _upload?.Dispose();
+        _restore?.Dispose();
+    }
 
     private void Read(StateChunk chunk)
     {
@@ -79,6 +88,10 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
                 case SnapshotSection.Library when _restore is null:
                     _bookmark.Write(block.Span);
                     break;
+                case SnapshotSection.Replacement when BeginUpload is not null:
+                    _upload ??= BeginUpload(Bookmark);
+                    _upload.Append(block.Span);
+                    break;
                 case SnapshotSection.StateMachine:
                     Restore.Add(block);
                     break;
@@ -87,6 +100,8 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
             }
         }
 
+        // Syncing as the chunks arrive keeps the last sync short, and the journal on the same disk responsive.
+        _upload?.Sync();
         if (!chunk.IsLast)
         {
             return;

@@ -5,8 +5,9 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.StateMachine.Loading;
 
 /// <summary>
-/// Splits a snapshot of on-disk state into chunks: first the library's metadata (<see cref="Bookmark"/>), then the state
-/// machine's blocks. The snapshot can be read only once, so chunks are kept until the follower acknowledges them.
+/// Splits a snapshot of on-disk state into chunks: first the library's metadata (<see cref="Bookmark"/>), then the upload of a
+/// restore in progress, then the state machine's blocks. The snapshot can be read only once, so chunks are kept until the
+/// follower acknowledges them.
 /// </summary>
 /// <param name="header">The header of each chunk.</param>
 /// <param name="stream">The stream id that the follower chose.</param>
@@ -29,6 +30,9 @@ internal sealed class OutgoingState(
     private long _offset;
     private uint _checksum;
     private bool _isAtEnd;
+
+    /// <summary>The bytes of the upload that the bookmark counts, or null. The view is disposed with this object.</summary>
+    public IStateMachineSnapshot? Upload { get; init; }
 
     /// <summary>
     /// Returns the chunks to send for a follower's request. The snapshot is read lazily, and its exceptions propagate.
@@ -60,12 +64,13 @@ internal sealed class OutgoingState(
     public void Dispose()
     {
         _frames?.Dispose();
+        Upload?.Dispose();
         view.Dispose();
     }
 
     private StateChunk Next()
     {
-        _frames ??= SnapshotFrames.Write(BookmarkBlocks(), [], view.Blocks()).GetEnumerator();
+        _frames ??= SnapshotFrames.Write(BookmarkBlocks(), Upload?.Blocks() ?? [], view.Blocks()).GetEnumerator();
         var bytes = GC.AllocateUninitializedArray<byte>(chunkBytes);
         var length = 0;
         var dueAt = clock() + MaxFillTime;

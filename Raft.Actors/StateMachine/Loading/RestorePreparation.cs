@@ -1,6 +1,6 @@
+using Akka.Event;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Loading;
@@ -14,15 +14,24 @@ internal sealed class RestorePreparation(
     private const int CopiesOfUpload = 3;
 
     // A database adds indexes, partly filled pages and a write-ahead log to the data.
-    private const int CopiesOfDurableState = 2;
+    private const int CopiesOfEntities = 2;
+
+    // The same, and the upload's file. The trial is deleted before the state is restored, so they take the same room.
+    private const int CopiesOfDurableState = CopiesOfEntities + 1;
 
     private static readonly Unavailable NoTrustedState = new("the state machine has no trusted state");
 
     // The restore for which a ReplicaTick.Prepare is in the mailbox; null if there is none.
     private long? _preparing;
 
-    private bool CanPrepare =>
-        state.Disk is null && condition.Fault is null && !condition.IsUnavailable && !preloader.IsPreloading;
+    private bool CanPrepare => condition.Fault is null && !condition.IsUnavailable && !preloader.IsPreloading;
+
+    private int Copies => state switch
+    {
+        { Disk: null } => CopiesOfUpload,
+        { HasOwnBackup: true } => CopiesOfEntities,
+        _ => CopiesOfDurableState,
+    };
 
     public void OnCheckRestore(RestoreCheckRequested check)
     {
@@ -35,10 +44,9 @@ internal sealed class RestorePreparation(
             state.Replacement.DiscardPrepared();
         }
 
-        var copies = state.Disk is null ? CopiesOfUpload : CopiesOfDurableState;
         check.Client.Tell(FindRestoreObstacle(check.Request, missing) is { } obstacle
             ? new RestoreRefused(obstacle, RaftOutcome.NotDone)
-            : check.Room with { NeededBytes = copies * missing });
+            : check.Room with { NeededBytes = Copies * missing });
     }
 
     private string? FindRestoreObstacle(CheckRestore request, long missingBytes)
@@ -83,7 +91,7 @@ internal sealed class RestorePreparation(
 
     public void ContinuePreparing()
     {
-        if (CanPrepare && state.Replacement.Prepare(_preparing!.Value, state.BeginRestore))
+        if (CanPrepare && state.Replacement.Prepare(_preparing!.Value, BeginPreparing))
         {
             replica.Self.Tell(ReplicaTick.Prepare);
         }
@@ -97,13 +105,9 @@ internal sealed class RestorePreparation(
     {
         if (!CanPrepare)
         {
-            RaftFailure failure =
-                state.Disk is null
-                    ? NoTrustedState
-                    : new RestoreRefused(StateReplacement.DurableStateUnsupported, RaftOutcome.Unknown);
-            replica.Node.Tell(new ReplacementChecked(check.RestoreId, failure, IsValidated: false));
+            replica.Node.Tell(new ReplacementChecked(check.RestoreId, NoTrustedState, IsValidated: false));
         }
-        else if (state.Replacement.Prepare(check.RestoreId, state.BeginRestore))
+        else if (state.Replacement.Prepare(check.RestoreId, BeginPreparing))
         {
             replica.Self.Tell(check);
         }
@@ -112,4 +116,21 @@ internal sealed class RestorePreparation(
             replica.Node.Tell(state.Replacement.Check(check.RestoreId));
         }
     }
+
+    /// <summary>Deletes the trial that a crash has left, which may be as large as the state.</summary>
+    public void DeleteAbandonedTrial()
+    {
+        try
+        {
+            replica.Resources.Files?.DeleteTrial();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            replica.Log.Warning(
+                "{Server} failed to delete the trial of a restore: {Reason}", replica.Settings.PersistenceId, failure.Message);
+        }
+    }
+
+    private IStateMachineRestore BeginPreparing() =>
+        state.Disk is null ? state.BeginRestore() : TrialRestore.Begin(replica, state.Machine);
 }

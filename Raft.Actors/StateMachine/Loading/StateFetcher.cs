@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Loading;
@@ -63,8 +64,11 @@ internal sealed class StateFetcher(
 
         var wanted = new StateTransferRequest(
             request.Header, replica.Random.NextInt64(), 0, IsRepeated: false, state.Lineage, mark);
-        _fetch = new Fetch(
-            request, wanted, new IncomingState(bookmark => BeginRestore(durable.ReadBookmark(bookmark).Bookmark, content)));
+        var incoming = new IncomingState(bookmark => BeginRestore(durable.ReadBookmark(bookmark).Bookmark, content))
+        {
+            BeginUpload = bookmark => BeginUpload(durable.ReadBookmark(bookmark).Bookmark, content),
+        };
+        _fetch = new Fetch(request, wanted, incoming);
         condition.SetFetching(true);
         RequestChunks(_fetch);
     }
@@ -84,15 +88,30 @@ internal sealed class StateFetcher(
         }
     }
 
-    /// <summary>
-    /// Starts restoring the state that the leader offers. Throws if that state belongs to another group, is too old, or has
-    /// an unsupported version.
-    /// </summary>
     private IStateMachineRestore BeginRestore(Bookmark offered, SnapshotDescriptor checkpoint)
     {
-        var needed = Math.Max(checkpoint.Index, state.Reported.Index);
-        var problem = FindProblem(offered, needed);
-        return problem is null ? state.BeginRestore() : throw new InvalidDataException($"the leader's state {problem}");
+        RequireAcceptable(offered, checkpoint);
+        return state.BeginRestore();
+    }
+
+    // This replica may have begun the same upload. The file then gets the same bytes again, and stays valid if the fetch fails.
+    private DurableUpload BeginUpload(Bookmark offered, SnapshotDescriptor checkpoint)
+    {
+        RequireAcceptable(offered, checkpoint);
+        using var replacement = AppliedState.NewReplacement(replica, isDurable: true);
+        replacement.ReadProgress(offered.Restore);
+        return replacement is { Status: { } restore, OpenDurable: { } open }
+            ? open(restore.RestoreId, default)
+            : throw new InvalidDataException("the leader's state has an upload, but no restore in progress");
+    }
+
+    /// <summary>Throws if the leader's state belongs to another group, is too old, or has an unsupported version.</summary>
+    private void RequireAcceptable(Bookmark offered, SnapshotDescriptor checkpoint)
+    {
+        if (FindProblem(offered, Math.Max(checkpoint.Index, state.Reported.Index)) is { } problem)
+        {
+            throw new InvalidDataException($"the leader's state {problem}");
+        }
     }
 
     private string? FindProblem(Bookmark offered, long needed)

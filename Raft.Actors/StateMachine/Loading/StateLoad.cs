@@ -44,7 +44,7 @@ internal sealed class StateLoad(
     /// <summary>Starts to build the state of a snapshot beside the current one.</summary>
     public static StateLoad Begin(LoadState request, ReplicaContext replica, AppliedState state) => new(
         request, SessionBlocks.BeginRestore(replica.Codec, state.ReplaceSessions), state.BeginRestore,
-        AppliedState.NewReplacement(replica));
+        AppliedState.NewReplacement(replica, isDurable: state.Disk is not null));
 
     /// <summary>Returns false for a chunk that was loaded twice, or for a superseded load.</summary>
     public bool IsNextChunk(LoadSnapshotResult loaded) =>

@@ -42,9 +42,12 @@ internal sealed class StateSenders(ReplicaContext replica, AppliedState state)
         var serverSettings = replica.Settings;
         var clock = replica.Clock;
         var outgoing = new OutgoingState(
-            link.Header, wanted.Stream, state.Bookmark.Write(state.Sessions), view,
+            link.Header, wanted.Stream, state.WriteBookmark(), view,
             serverSettings.Replication.MaxBytesPerMessage, serverSettings.Snapshots.MaxMessagesInFlight,
-            () => clock.HighResMonotonicClock);
+            () => clock.HighResMonotonicClock)
+        {
+            Upload = state.Replacement.ViewUpload(),
+        };
         var props = Props.Create(() => new StateSender(send, outgoing, serverSettings)).On(DiskWorkers.Dispatcher);
         var sender = replica.Actor.Watch(replica.Actor.ActorOf(props, $"sender-{++_sendersStarted}"));
         _senders.Add((link.Follower, wanted.Stream, sender));

@@ -10,6 +10,7 @@ namespace Raft.Actors.StateMachine.Replica;
 /// </summary>
 internal sealed class AppliedState(ReplicaContext replica, StateCondition condition)
 {
+    private StateReplacement? _replacement;
     private bool _isCommitDue;
     private long _lastSkip;
     private long _loads;
@@ -25,7 +26,13 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public SessionTable Sessions { get; private set; } = new(replica.Codec);
 
-    public StateReplacement Replacement { get; private set; } = NewReplacement(replica);
+    public StateReplacement Replacement => _replacement ??= NewReplacement(replica, Machine is IDurableStateMachine);
+
+    /// <summary>The lowest id of a restore whose upload the last commit of the on-disk state, or a later one, may need.</summary>
+    public long OldestNeededUpload { get; private set; }
+
+    /// <summary>Whether the state holds entities, which are backed up as commands instead of their snapshot's blocks.</summary>
+    public bool HasOwnBackup => Machine is IDurableStateMachine and IBackupSource;
 
     public GroupIdentity Group { get; private set; }
 
@@ -66,10 +73,24 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public Lineage Lineage => new(Sessions.RevisionOffset, _lastSkip);
 
-    public static StateReplacement NewReplacement(ReplicaContext replica) =>
-        new(replica.Resources, failure => replica.Log.Warning(
+    public static StateReplacement NewReplacement(ReplicaContext replica, bool isDurable = false)
+    {
+        // A loss may be noticed on a thread that has no actor context.
+        var log = replica.Log;
+        var server = replica.Settings.PersistenceId;
+        return new StateReplacement(replica.Resources, OnWriteFailed)
+        {
+            OpenDurable = isDurable && replica.Resources.Files is { } files
+                ? (id, received) => files.OpenUpload(id, received, OnLost)
+                : null,
+        };
+
+        void OnWriteFailed(Exception failure) => log.Warning(
             "{Server} failed to stage a restore in {Directory}, and keeps it in memory: {Reason}",
-            replica.Settings.PersistenceId, replica.Resources.Directory, failure.Message));
+            server, replica.Resources.Directory, failure.Message);
+
+        void OnLost(string reason) => log.Warning("{Server} failed to keep the upload of a restore: {Reason}", server, reason);
+    }
 
     public void AdvanceTo(long index, long term)
     {
@@ -83,6 +104,9 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         Group = bookmark.Group;
         Version = bookmark.Version;
         _lastSkip = bookmark.LastSkip;
+        AdoptReplacement(NewReplacement(replica, isDurable: true));
+        Replacement.ReadProgress(bookmark.Restore);
+        NoteNeededUpload();
     }
 
     public void AddApplyTime(TimeSpan elapsed) => _applyTime += elapsed;
@@ -95,8 +119,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public void AdoptReplacement(StateReplacement replacement)
     {
-        Replacement.Dispose();
-        Replacement = replacement;
+        _replacement?.Dispose();
+        _replacement = replacement;
     }
 
     /// <summary>
@@ -109,8 +133,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         {
             throw new InvalidOperationException(
                 $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; "
-                + "restore the state's own journal, or move the state elsewhere "
-                + "(docs/guide/low-level-state-machines.md, Failures)");
+                + "restore the state's own journal, or move the state elsewhere. A copy of its files is not a backup: use "
+                + "'raftctl backup create' and 'raftctl backup restore' (docs/guide/low-level-state-machines.md, Failures)");
         }
 
         Group = group;
@@ -155,13 +179,18 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         if (_isCommitDue && condition.Fault is null)
         {
             _isCommitDue = false;
-            Disk!.Commit(Bookmark.Write(Sessions));
+            Replacement.SyncUpload();
+            Disk!.Commit(WriteBookmark());
+            NoteNeededUpload();
         }
     }
 
+    /// <summary>Serializes all that the library keeps with an on-disk state.</summary>
+    public byte[] WriteBookmark() => (Bookmark with { Restore = Replacement.WriteProgress() }).Write(Sessions);
+
     public void CancelCommit() => _isCommitDue = false;
 
-    public bool CanExport(ReadOnlyMemory<byte> selection) => selection.IsEmpty ? Disk is null : Machine is IBackupSource;
+    public bool CanExport(ReadOnlyMemory<byte> selection) => selection.IsEmpty ? !HasOwnBackup : Machine is IBackupSource;
 
     public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection = default) => replica.Guard.Wrap(selection.IsEmpty
         ? Machine.TakeSnapshot()
@@ -192,7 +221,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     {
         RemovalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck(),
         ApplyTime = _applyTime,
-        IsStaging = Replacement.Bytes > 0 || Machine is IStagingStateMachine { IsStaging: true },
+        IsStaging = (Disk is null && Replacement.Bytes > 0) || Machine is IStagingStateMachine { IsStaging: true },
     };
 
     public void CountAsReported(SnapshotDescriptor restored)
@@ -241,6 +270,9 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         (machine as IGuardedStateMachine)?.Guard = replica.Guard;
         return machine;
     }
+
+    // A restore's id is the index of its first entry.
+    private void NoteNeededUpload() => OldestNeededUpload = Replacement.Status?.RestoreId ?? LastApplied + 1;
 
     // A state in memory is restored beside the current one, and is not used again until a later restore succeeds.
     private void OnRestoreFailed(Exception failure) => RestoreFailure = Disk is null ? null : failure;

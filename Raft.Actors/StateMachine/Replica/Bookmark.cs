@@ -16,6 +16,9 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
 {
     private const byte Format = 1;
 
+    /// <summary>The progress of a manual restore; empty if there has never been one.</summary>
+    public ReadOnlyMemory<byte> Restore { get; init; }
+
     /// <summary>
     /// Deserializes the metadata of an on-disk state, and returns the bytes of its session table separately.
     /// </summary>
@@ -27,8 +30,9 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
         var body = reader.CheckedBody();
         var bookmark = new Bookmark(body.Group(), body.Index(), body.Index(), body.Int(), body.Index());
         sessions = body.Block();
+        var restore = body.Remaining > 0 ? body.Bytes() : default;
         body.End();
-        return bookmark;
+        return bookmark with { Restore = restore };
     }
 
     /// <summary>
@@ -46,6 +50,11 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
         var block = writer.BeginBlock();
         sessions.Write(ref writer);
         writer.EndBlock(block);
+        if (!Restore.IsEmpty)
+        {
+            writer.Bytes(Restore.Span);
+        }
+
         writer.Checksum();
         return writer.ToArray();
     }

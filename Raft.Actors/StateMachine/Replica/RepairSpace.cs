@@ -58,6 +58,12 @@ internal sealed class RepairSpace(long configured, Func<(long Free, long Total)?
         return DescribeShortage(needed, _freeAtStart);
     }
 
+    /// <summary>Returns why a restore's trial cannot write this many more bytes and leave the reserve, or null.</summary>
+    public string? FindRestoreShortage(long bytes) => Measure() is var (free, reserve) && free - bytes < reserve
+        ? $"the restored state does not fit on the disk: {free} bytes are free, but it needs at least {bytes} more beyond the "
+            + $"reserve of {reserve}. Enlarge the disk, or restore into empty servers"
+        : null;
+
     /// <summary>Returns whether the quarantine must be deleted, so that a complete transfer leaves the reserve free.</summary>
     public bool NeedsRoomOfQuarantine(long received) =>
         _quarantineBytes > 0 && Measure() is var (free, reserve) && free - BytesOfCommit(received, free) < reserve;

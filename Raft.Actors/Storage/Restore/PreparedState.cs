@@ -42,7 +42,7 @@ internal sealed class PreparedState(IStateMachineRestore restore) : IDisposable
     }
 
     /// <summary>Continues with a complete upload, of which all bytes or none were added. Throws if they are rejected.</summary>
-    public void Step(StagedUpload upload)
+    public void Step(IUpload upload)
     {
         if (BytesRead == 0)
         {
@@ -71,7 +71,7 @@ internal sealed class PreparedState(IStateMachineRestore restore) : IDisposable
     }
 
     /// <summary>Reads any remaining blocks, and replaces the current state.</summary>
-    public void Install(StagedUpload upload)
+    public void Install(IUpload upload)
     {
         while (!IsReady)
         {

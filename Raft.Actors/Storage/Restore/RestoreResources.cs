@@ -1,3 +1,5 @@
+using Raft.Actors.Storage.Files;
+
 namespace Raft.Actors.Storage.Restore;
 
 /// <summary>The disk and the memory that a replica uses for a manual restore.</summary>
@@ -14,8 +16,18 @@ internal sealed record RestoreResources(string? Directory, Func<long, string?> F
     /// <summary>Resources that do not depend on the machine, for tests and simulations.</summary>
     public static RestoreResources Unlimited { get; } = new(null, static _ => null);
 
+    /// <summary>
+    /// The files for the restore of an on-disk state. If null, its upload is temporary too, which suits only a replica that never
+    /// restarts.
+    /// </summary>
+    public RestoreFiles? Files { get; init; }
+
+    /// <summary>Creates the second state machine that tries the restore of an on-disk state; null for the usual way.</summary>
+    public Func<IStateMachine>? CreateTrialMachine { get; init; }
+
     /// <summary>Returns the resources of a real server: its directory, and this process's heap.</summary>
-    public static RestoreResources In(string directory) => new(directory, FindProcessHeapShortage);
+    public static RestoreResources In(string directory) =>
+        new(directory, FindProcessHeapShortage) { Files = new RestoreFiles(LocalFileSystem.Instance, directory) };
 
     private static string? FindProcessHeapShortage(long bytes)
     {

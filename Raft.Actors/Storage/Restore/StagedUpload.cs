@@ -4,12 +4,12 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.Storage.Restore;
 
 /// <summary>
-/// The bytes of a manual restore that a replica has received, in a temporary file. They are committed, so a replica cannot
-/// decline them: if the file cannot be written, as on a server whose only storage is a database, the rest stays in memory.
+/// The upload of an in-memory state, in a temporary file. If the file cannot be written, as on a server whose only storage is a
+/// database, the rest stays in memory.
 /// </summary>
 /// <param name="directory">The directory for the file; null to keep all bytes in memory, as the simulation does.</param>
 /// <param name="onWriteFailed">Reports that the file cannot be written.</param>
-internal sealed class StagedUpload(string? directory, Action<Exception> onWriteFailed) : IDisposable
+internal sealed class StagedUpload(string? directory, Action<Exception> onWriteFailed) : IUpload
 {
     private readonly Spool _spool = new(directory);
     private readonly List<ReadOnlyMemory<byte>> _unwritten = [];
@@ -29,7 +29,6 @@ internal sealed class StagedUpload(string? directory, Action<Exception> onWriteF
         Checksum = Crc32C.Continue(Checksum, chunk);
     }
 
-    /// <summary>Returns a view of the bytes so far, which outlives this instance. It throws at its end after damage.</summary>
     public IStateMachineSnapshot TakeSnapshot() => new View(_spool.TakeSnapshot(), [.. _unwritten], Checksum);
 
     public void Dispose() => _spool.Dispose();

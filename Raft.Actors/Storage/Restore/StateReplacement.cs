@@ -6,7 +6,7 @@ namespace Raft.Actors.Storage.Restore;
 /// <summary>
 /// Accumulates the committed chunks of a manual restore. Like the session table, it is replicated state: only log entries
 /// change it, and it is identical on every server. Snapshots include it, so the log can be compacted during a restore of any
-/// size.
+/// size. An on-disk state has no snapshots, so its bookmark holds the progress, and a <see cref="DurableUpload"/> the bytes.
 /// </summary>
 /// <remarks>
 /// A replica prepares the new state while the chunks arrive, which shows that it is readable and fits. The prepared state is not
@@ -16,11 +16,6 @@ namespace Raft.Actors.Storage.Restore;
 /// <param name="onWriteFailed">Reports that an upload cannot be written to disk.</param>
 internal sealed class StateReplacement(RestoreResources resources, Action<Exception> onWriteFailed) : IDisposable
 {
-    /// <summary>The reason given when a manual restore is refused for a durable state machine.</summary>
-    public const string DurableStateUnsupported =
-        "a durable state machine does not support a manual restore, which builds a second state; import the data with "
-            + "commands instead";
-
     /// <summary>The log time, in milliseconds, after which a restore without progress gives way to another.</summary>
     public const long IdleTimeoutMilliseconds = 60_000;
 
@@ -33,7 +28,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
     private const byte Version = 1;
 
     private BeginRestore? _target;
-    private StagedUpload? _upload;
+    private IUpload? _upload;
     private PreparedState? _prepared;
     private RestoreRefused? _refusal;
     private long _id;
@@ -42,6 +37,15 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
     // The last completed restore, retained so that a retry receives the same response.
     private long _completedId;
     private SnapshotRestored? _completed;
+
+    /// <summary>Opens the upload of an on-disk state, given its id and the bytes so far; null for a temporary upload.</summary>
+    public Func<long, BlockDigest, DurableUpload>? OpenDurable { get; init; }
+
+    /// <summary>
+    /// Whether <see cref="Write"/> yields all that a replica needs to continue. It is false once this replica has noticed that it
+    /// has lost the upload, until the restore ends. Reading the blocks is one way to notice that.
+    /// </summary>
+    public bool IsIntact => _upload is not DurableUpload { Loss: not null };
 
     /// <summary>The number of bytes received.</summary>
     public long Bytes => _upload?.Length ?? 0;
@@ -155,7 +159,9 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
     /// </summary>
     /// <param name="entry">The committed completion entry.</param>
     /// <param name="begin">Starts a restore in the state machine.</param>
-    public IRaftReply Complete(LogEntry entry, Func<IStateMachineRestore> begin)
+    /// <param name="isInPlace">Whether the state is on disk, so that what was prepared was only a trial.</param>
+    /// <exception cref="StateDamagedException">The upload is lost, so this replica needs the leader's state.</exception>
+    public IRaftReply Complete(LogEntry entry, Func<IStateMachineRestore> begin, bool isInPlace = false)
     {
         var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
         if (GetEarlyResponse(step.RestoreId) is { } earlyResponse)
@@ -169,13 +175,13 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
                 "the upload was incomplete when completion was requested; retry the request", RaftOutcome.NotDone);
         }
 
-        if (_prepared is { IsOutdated: true })
+        if (isInPlace || _prepared is { IsOutdated: true })
         {
             DiscardPrepared();
         }
 
-        _prepared ??= new PreparedState(begin());
-        _prepared.Install(_upload!);
+        RequireUpload();
+        Install(begin);
         _completedId = _id;
         _completed = new SnapshotRestored(entry.Index, entry.Term, Bytes);
         Reset();
@@ -194,14 +200,52 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         }
 
         var writer = new WireWriter(64);
-        writer.Byte(Version);
-        writer.Index(_completedId);
-        RestoreFormat.Write(ref writer, _completed ?? new SnapshotRestored(0, 0, 0));
-        writer.Index(_id);
-        RestoreFormat.Write(ref writer, _target ?? new BeginRestore(0, 0));
-        writer.Index(_touchedAt);
+        WriteHeader(ref writer);
         return new View(writer.ToArray(), _upload?.TakeSnapshot());
     }
+
+    /// <summary>
+    /// Serializes the progress for a bookmark, without the upload's bytes. It is empty where <see cref="Write"/> returns null.
+    /// </summary>
+    public byte[] WriteProgress()
+    {
+        if (_target is null && _completed is null)
+        {
+            return [];
+        }
+
+        var writer = new WireWriter(64);
+        WriteHeader(ref writer);
+        writer.Index(Bytes);
+        writer.Index(_upload?.Checksum ?? 0);
+        return writer.ToArray();
+    }
+
+    /// <summary>Continues from the result of <see cref="WriteProgress"/>, with whatever the upload's file holds.</summary>
+    /// <exception cref="MalformedMessageException">The bytes are malformed.</exception>
+    public void ReadProgress(ReadOnlyMemory<byte> progress)
+    {
+        if (progress.IsEmpty)
+        {
+            return;
+        }
+
+        var reader = new WireReader(progress);
+        ReadHeader(ref reader);
+        var received = new BlockDigest(reader.Index(), (uint)reader.Index());
+        reader.End();
+        if (received.Bytes > 0)
+        {
+            _upload = OpenDurable?.Invoke(_id, received)
+                ?? throw new InvalidOperationException($"restore {_id} is in progress, but its upload was only temporary");
+        }
+    }
+
+    /// <summary>Returns a view of the upload alone, for a state transfer; null if there is none, or it is lost.</summary>
+    public IStateMachineSnapshot? ViewUpload() => IsIntact ? _upload?.TakeSnapshot() : null;
+
+    /// <inheritdoc cref="DurableUpload.Sync" />
+    public void SyncUpload() => (_upload as DurableUpload)?.Sync();
 
     /// <summary>Reads the next block produced by <see cref="Write"/>. The caller may reuse the buffer afterwards.</summary>
     /// <exception cref="MalformedMessageException">The block is malformed.</exception>
@@ -214,6 +258,22 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         }
 
         var reader = new WireReader(block);
+        ReadHeader(ref reader);
+        reader.End();
+    }
+
+    private void WriteHeader(ref WireWriter writer)
+    {
+        writer.Byte(Version);
+        writer.Index(_completedId);
+        RestoreFormat.Write(ref writer, _completed ?? new SnapshotRestored(0, 0, 0));
+        writer.Index(_id);
+        RestoreFormat.Write(ref writer, _target ?? new BeginRestore(0, 0));
+        writer.Index(_touchedAt);
+    }
+
+    private void ReadHeader(ref WireReader reader)
+    {
         JournalFormat.CheckVersion(reader.Byte(), Version, "a restore");
         _completedId = reader.Index();
         _completed = RestoreFormat.ReadRestored(ref reader);
@@ -222,7 +282,27 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         _target = RestoreFormat.ReadBegin(ref reader);
         _target = _id == 0 ? null : _target;
         _touchedAt = reader.Index();
-        reader.End();
+    }
+
+    // Damaged bytes could make the state machine throw, which would blame the entry instead of this replica.
+    private void RequireUpload()
+    {
+        try
+        {
+            (_upload as DurableUpload)?.Verify();
+        }
+        catch (RestoreObstacleException lost)
+        {
+            throw new StateDamagedException(lost.Message);
+        }
+    }
+
+    private void Install(Func<IStateMachineRestore> begin)
+    {
+        // A restore in place that fails must be rolled back before its state machine is closed.
+        using var prepared = _prepared ?? new PreparedState(begin());
+        _prepared = null;
+        prepared.Install(_upload!);
     }
 
     private IRaftReply Begin(long id, BeginRestore begin, long time)
@@ -284,7 +364,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
     private void Append(ReadOnlyMemory<byte> chunk)
     {
-        _upload ??= new StagedUpload(resources.Directory, onWriteFailed);
+        _upload ??= OpenDurable is null ? new StagedUpload(resources.Directory, onWriteFailed) : OpenDurable(_id, default);
         _upload.Append(chunk.Span);
     }
 
@@ -311,6 +391,10 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         catch (MalformedMessageException exception)
         {
             return $"the data is not a valid snapshot: {exception.Message}";
+        }
+        catch (RestoreObstacleException obstacle)
+        {
+            return obstacle.Message;
         }
         catch (OutOfMemoryException)
         {

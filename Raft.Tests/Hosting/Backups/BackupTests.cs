@@ -186,11 +186,11 @@ public sealed class BackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Group_with_its_own_state_on_disk_fails_the_backup_instead_of_being_omitted()
+    public async Task Entities_that_were_added_as_a_plain_group_fail_the_backup_instead_of_being_omitted()
     {
         var failure = await Assert.ThrowsAsync<BackupException>(() => Start(new EntityLog()).Backups.WriteAsync(Stream.Null));
 
-        Assert.Contains("keeps its state on disk", failure.Message);
+        Assert.Contains("holds entities", failure.Message);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;

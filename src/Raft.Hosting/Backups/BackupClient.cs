@@ -44,7 +44,7 @@ public sealed class BackupClient
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
     /// <returns>The archive's contents.</returns>
-    /// <exception cref="BackupException">A group is unknown, stays unavailable, or keeps its own state on disk.</exception>
+    /// <exception cref="BackupException">A group is unknown, or stays unavailable.</exception>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
     public Task<BackupManifest> WriteAsync(
         string path, BackupOptions? options = null, CancellationToken cancellationToken = default)
@@ -62,7 +62,7 @@ public sealed class BackupClient
     /// <param name="cancellationToken">Cancels the backup.</param>
     /// <returns>The archive's contents. The stream has been flushed, and stays open.</returns>
     /// <exception cref="BackupException">
-    /// A group is unknown, stays unavailable, or keeps its own state on disk. Discard what was written; it cannot be restored.
+    /// A group is unknown, or stays unavailable. Discard what was written; it cannot be restored.
     /// </exception>
     public Task<BackupManifest> WriteAsync(
         Stream archive, BackupOptions? options = null, CancellationToken cancellationToken = default)

@@ -46,7 +46,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         return connection.Client;
     }
 
-    /// <summary>Plans the restore of in-memory state: one upload to each Raft group that receives parts.</summary>
+    /// <summary>Plans the restore of snapshots: one upload to each Raft group that receives parts.</summary>
     /// <param name="source">The parts to restore.</param>
     /// <param name="clientOf">Returns a part's Raft group; the same instance for the same group.</param>
     public async Task<RestorePlan> PlanUploadsAsync(BackupGroup source, Func<BackupPart, RaftClient> clientOf)
@@ -84,7 +84,15 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
                 }
             }
 
-            await ForAllAsync(static upload => upload.PrepareAsync()).ConfigureAwait(false);
+            // Trying a state on disk can take longer than an upload may be idle.
+            var preparing = ForAllAsync(static upload => upload.PrepareAsync());
+            while (await Task.WhenAny(preparing, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != preparing)
+            {
+                token.ThrowIfCancellationRequested();
+                await RenewAllAsync().ConfigureAwait(false);
+            }
+
+            await preparing.ConfigureAwait(false);
         }
     }
 
@@ -170,8 +178,13 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         options.Progress?.Report(new BackupProgress(Activity, archive.Bytes, Math.Min(1, archive.Bytes / _totalBytes)));
         if (time.GetElapsedTime(_renewedAt) >= RenewalInterval)
         {
-            await Task.WhenAll(_uploads.Select(static upload => upload.RenewAsync())).ConfigureAwait(false);
-            _renewedAt = time.GetTimestamp();
+            await RenewAllAsync().ConfigureAwait(false);
         }
+    }
+
+    private async Task RenewAllAsync()
+    {
+        await Task.WhenAll(_uploads.Select(static upload => upload.RenewAsync())).ConfigureAwait(false);
+        _renewedAt = time.GetTimestamp();
     }
 }

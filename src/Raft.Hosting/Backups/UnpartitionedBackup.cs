@@ -1,6 +1,6 @@
 namespace Raft.Backups;
 
-/// <summary>Backs up and restores an unpartitioned group with in-memory state, as one part: its snapshot.</summary>
+/// <summary>Backs up and restores an unpartitioned group, in memory or on disk, as one part: its snapshot.</summary>
 internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<RaftClient> client)
     : GroupBackup(name, BackupGroupKind.Unpartitioned)
 {

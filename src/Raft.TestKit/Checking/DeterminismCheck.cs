@@ -7,7 +7,7 @@ namespace Raft.TestKit.Checking;
 /// </summary>
 /// <param name="subject">The state machine under test.</param>
 /// <param name="describe">Formats a command for failure messages.</param>
-internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, string> describe)
+internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, string> describe) : IMachineCheck
 {
     private const int ExpectedSnapshots = 16;
     private const int CommandsDuringSnapshot = 3;
@@ -15,14 +15,8 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
     // The delay exceeds the resolution of the system clocks, so the second instance always reads a different time.
     private static readonly TimeSpan ClockDelay = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>
-    /// The results and final state from applying the most recent command list one command at a time. The other runs are
-    /// compared with them.
-    /// </summary>
     public (string[] Results, StateObservation End) Reference { get; private set; } = ([], new StateObservation([], []));
 
-    /// <summary>Runs all checks on a list of commands.</summary>
-    /// <returns>The first failure, or null if all checks pass.</returns>
     public CheckFailure? Run(IReadOnlyList<object> commands)
     {
         var names = new Lazy<string[]>(() => [.. commands.Select(describe)]);

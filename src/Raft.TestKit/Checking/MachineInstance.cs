@@ -52,8 +52,9 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     {
         var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query)));
 
-        // A typed state machine's fields are services, and its snapshot has all its rows.
-        var members = machine is TypedStateMachine ? [] : ValueFormatter.FormatFields(machine, subject.IgnoredFields);
+        // The fields of these are services and connections, and their snapshots have all their rows.
+        var hasStateInFields = machine is not (TypedStateMachine or IDurableStateMachine);
+        var members = hasStateInFields ? ValueFormatter.FormatFields(machine, subject.IgnoredFields) : [];
         var fields = members.Select(static field => ($"field {field.Name}", field.Text));
         return new StateObservation([.. queryResults, .. fields], TakeSnapshot(index, static () => { }));
     }
@@ -116,7 +117,8 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     /// <param name="blocks">The snapshot's blocks.</param>
     /// <param name="index">The index of the last command included in the snapshot.</param>
     /// <param name="isDryRun">Whether to only validate the blocks, as a replica does before a manual restore.</param>
-    public void Restore(ImmutableArray<byte[]> blocks, int index, bool isDryRun = false)
+    /// <param name="isChecked">Whether to validate the blocks before completing, as a manual restore does.</param>
+    public void Restore(ImmutableArray<byte[]> blocks, int index, bool isDryRun = false, bool isChecked = false)
     {
         try
         {
@@ -131,9 +133,13 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
                     Array.Fill(buffer, (byte)0xEE);
                 }
 
-                if (isDryRun)
+                if (isDryRun || isChecked)
                 {
                     restore.Check();
+                }
+
+                if (isDryRun)
+                {
                     return;
                 }
 

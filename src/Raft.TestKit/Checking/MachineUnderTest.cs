@@ -36,7 +36,8 @@ internal sealed record MachineUnderTest(
     /// </summary>
     public static IStateMachine RequireInMemory(IStateMachine machine) => machine is IDurableStateMachine
         ? throw new NotSupportedException(
-            $"{machine.GetType().Name} keeps its state on disk; test it in a RaftTestGroup with a StateDirectory")
+            $"{machine.GetType().Name} keeps its state on disk; use StateMachineCheck, or a RaftTestGroup with a "
+            + "StateDirectory")
         : machine;
 
     private static IStateMachine RequireLowLevel(IStateMachine machine) => machine is TypedStateMachine

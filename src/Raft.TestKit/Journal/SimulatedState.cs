@@ -21,6 +21,9 @@ internal sealed class SimulatedState(SeededRandom random)
     /// <summary>The last commit that is guaranteed to survive a power failure.</summary>
     public StateCommit? Synced => _commits[0];
 
+    /// <summary>The last commit; null if there is none.</summary>
+    public StateCommit? Last => _commits[^1];
+
     /// <summary>Whether the directory has files. Opening creates them, even without a commit.</summary>
     public bool HasFiles { get; private set; }
 

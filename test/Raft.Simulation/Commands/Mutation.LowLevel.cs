@@ -4,6 +4,7 @@ namespace Raft.Simulation.Commands;
 internal sealed partial record Mutation
 {
     private const string DurableState = "StateMachine/Loading/DurableState.cs";
+    private const string AppliedState = "StateMachine/Replica/AppliedState.cs";
 
     private static IEnumerable<Mutation> LowLevel =>
     [
@@ -16,5 +17,17 @@ internal sealed partial record Mutation
         ForProduct("low level: a failure to dispose a snapshot restarts the node", "StateMachine/Replica/SnapshotGuard.cs",
             "onDisposeFailed(failure);", "ExceptionDispatchInfo.Throw(new InvalidOperationException(failure.Message));")
             with { Needs = "ledger,failing callbacks" },
+        ForDurableState("on disk: an upload is not synced before the commit that counts it", AppliedState,
+            "Replacement.SyncUpload();", ""),
+        ForDurableState("on disk: the bookmark lacks the progress of a restore", AppliedState,
+            "Restore = Replacement.WriteProgress()", "Restore = default"),
+        ForDurableState("on disk: a checkpoint deletes the upload in progress", AppliedState,
+            "Replacement.Status?.RestoreId ?? LastApplied + 1", "LastApplied + 1"),
+        ForDurableState("on disk: a state is transferred without its upload", "StateMachine/Loading/StateSenders.cs",
+            "state.Replacement.ViewUpload()", "null"),
+        ForDurableState("on disk: a restore begins with uncommitted commands", "StateMachine/Applying/EntryApplier.cs",
+            "state.Commit();", ""),
+        ForProduct("on disk: a restore completes in its trial", "Storage/Restore/StateReplacement.cs",
+            "isInPlace || _prepared is", "_prepared is") with { Needs = "durable,restore" },
     ];
 }

@@ -328,7 +328,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "StateMachine/Loading/StateFetcher.cs",
             "durable.Sync(fetch.Request.Checkpoint)", "replica.Node.Tell(new CheckpointReached(fetch.Request.Checkpoint))"),
         ForDurableState("on disk: sessions are not committed with the state", "StateMachine/Replica/AppliedState.cs",
-            "Bookmark.Write(Sessions)", "Bookmark.Write(new SessionTable(replica.Codec))"),
+            "}).Write(Sessions)", "}).Write(new SessionTable(replica.Codec))"),
         ForDurableState("on disk: a query reads an earlier commit", "StateMachine/Querying/QueryRunner.cs",
             "state.Commit();", ""),
         ForDurableState(

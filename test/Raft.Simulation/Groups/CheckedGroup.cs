@@ -1,9 +1,11 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport;
 using Raft.Simulation.Entities;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Registers;
+using Raft.Simulation.Storage;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
@@ -162,8 +164,13 @@ internal sealed class CheckedGroup
             ArePeersAuthenticated = _arePeersAuthenticated,
             StateDirectory = static () => "simulated",
             MeasureDisk = () => MeasureDisk(server.Id),
+            RestoreResources = _swarm.IsDurable
+                ? Uploads.Restart(server.Disk, () => NewTrialMachine(server), Rules.Report)
+                : RestoreResources.Unlimited,
         });
     }
+
+    private SimulatedUploads Uploads => field ??= new(_world.Seed);
 
     public void Crash(Incarnation incarnation)
     {
@@ -332,6 +339,19 @@ internal sealed class CheckedGroup
         var (isLow, reserve) = (LowDisksUntil.GetValueOrDefault(server) > _world.Now, _swarm.Settings.Admission.DiskReserve);
         Rules.OnDiskMeasured(server, isLow);
         return (isLow ? reserve / 2 : 10 * reserve, 20 * reserve);
+    }
+
+    private DurableRegisters NewTrialMachine(SimulatedServer server)
+    {
+        var machine = new RegisterMachine(
+            static (in _) => { }, static (_, _, _) => { }, static (_, _, _) => { }, static (_, _, _, _) => { })
+        {
+            Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied, Rules.Locks.OnImported) : null,
+            Entities = new EntityTable(new MemoryEventStore(), Rules.Entities.CheckApplied),
+        };
+        return new DurableRegisters(
+            machine, new SimulatedState(_random), () => _random.Chance(10 * StateMachineFaultRate),
+            violation => Rules.Report($"durable state machine contract violated in a trial on {server.Id}: {violation}"));
     }
 
     private IStateMachine WrapIfDurable(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable

@@ -124,8 +124,8 @@ internal sealed record Swarm
     }
 
     /// <summary>
-    /// Picks random parameters for a simulation with durable state machines. Manual restores are off because they are
-    /// unsupported, and snapshots are on because little would be tested without them.
+    /// Picks random parameters for a simulation with durable state machines. Snapshots are on because little would be tested
+    /// without them.
     /// </summary>
     private static Swarm DrawDurable(ulong seed)
     {
@@ -135,7 +135,6 @@ internal sealed record Swarm
             IsDurable = true,
             Load = swarm.Load with
             {
-                Restores = false,
                 LockClients = random.Chance(0.2) ? swarm.Load.LockClients : 0,
                 EntityClients = SeededRandom.Stream(seed, "entities").Pick(1, 2, 3),
             },

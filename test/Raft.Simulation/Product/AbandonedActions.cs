@@ -14,7 +14,7 @@ internal static class AbandonedActions
         var service = run.Pick(run.Cluster.Services)!;
         (string Name, bool IsPossible, Func<StepRun, Service, Task> AbandonAsync)[] actions =
         [
-            ("restore", service is { IsDurable: false, IsRewinding: false }, AbandonRestoreAsync),
+            ("restore", service is { IsRewinding: false, Backup: not null } and not EntityService, AbandonRestoreAsync),
             ("backup", service.Backup is not null, AbandonBackupAsync),
             ("split", service is { IsPartitioned: true, IsDurable: false, DataGroups: not [] }, AbandonMoveAsync),
             ("verify", service is LedgerService { DataGroups: not [] }, AbandonRepairAsync),
@@ -61,7 +61,7 @@ internal static class AbandonedActions
     private static async Task AbandonBackupAsync(StepRun run, Service service)
     {
         // A small state is read completely before the first write to the archive, so this tool dies before it reads.
-        if (service is { IsPartitioned: false, IsDurable: false })
+        if (service is { IsPartitioned: false } and not EntityService)
         {
             var killed = new BackupRun(new ArchiveWriter(Stream.Null), new BackupOptions(), groups: 1, run.Cluster.Time, default);
             await run.Cluster.TryAsync(StateExport.OpenAsync(run.Cluster.World.System, service.Admin, default, 0, killed));

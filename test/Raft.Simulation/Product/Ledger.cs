@@ -147,6 +147,28 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
 /// <summary>An unrelated state machine whose snapshots a <see cref="Ledger"/> happens to be able to read.</summary>
 internal sealed class Notebook(LedgerService service, Replica? replica, SeededRandom random) : Ledger(service, replica, random);
 
+/// <summary>A <see cref="DurableLedger"/> of no replica, which tries a restore or reads a backup.</summary>
+internal sealed class DetachedLedger(LedgerService service, SeededRandom random)
+    : Ledger(service, null, random), IDurableStateMachine
+{
+    public ReadOnlyMemory<byte> Open(string directory) => default;
+
+    public void Commit(ReadOnlyMemory<byte> bookmark)
+    {
+        // It is never opened again.
+    }
+
+    public void Sync()
+    {
+        // It is never opened again.
+    }
+
+    public void Dispose()
+    {
+        // It has no files.
+    }
+}
+
 /// <summary>A <see cref="Ledger"/> with its state on a simulated disk.</summary>
 internal sealed class DurableLedger(LedgerService service, Replica replica, SeededRandom random)
     : Ledger(service, replica, random), IDurableStateMachine

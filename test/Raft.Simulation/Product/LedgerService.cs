@@ -1,6 +1,8 @@
 using System.Text.Json;
+using Raft.Actors.Node;
 using Raft.Backups;
 using Raft.Partitions;
+using Raft.Simulation.Storage;
 
 namespace Raft.Simulation.Product;
 
@@ -24,7 +26,8 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     public override bool IsDurable => kind == LedgerKind.OnDisk;
 
-    public override GroupBackup? Backup => IsDurable ? null : base.Backup;
+    // Applications cannot partition a state on disk. Only entities are, and they have their own backup.
+    public override GroupBackup? Backup => IsDurable && IsPartitioned ? null : base.Backup;
 
     public byte Encoding => kind == LedgerKind.Incompatible ? (byte)2 : (byte)1;
 
@@ -40,6 +43,8 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
     /// <summary>Returns whether a replica's state has a divergence that does not count as right.</summary>
     public bool HasDiverged(Replica replica) =>
         Keys.Exists(key => Find(PageOn(replica, key)?.Divergence) is { IsAccepted: false });
+
+    private SimulatedUploads Uploads => field ??= new(Cluster.World.Seed);
 
     public void OnHeld(Replica? replica, long divergence)
     {
@@ -100,10 +105,21 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => kind switch
     {
-        LedgerKind.OnDisk => new DurableLedger(this, replica!, Random),
+        LedgerKind.OnDisk => replica is null ? new DetachedLedger(this, Random) : new DurableLedger(this, replica, Random),
         LedgerKind.Unrelated => new Notebook(this, replica, Random),
         _ => new Ledger(this, replica, Random),
     };
+
+    protected override RaftEnvironment Customize(Replica replica, RaftEnvironment environment)
+    {
+        if (!IsDurable || IsPartitioned)
+        {
+            return environment;
+        }
+
+        var resources = Uploads.Restart(replica.Disk, () => new DetachedLedger(this, Random), Cluster.Report);
+        return environment with { RestoreResources = resources };
+    }
 
     protected override void StartClients()
     {

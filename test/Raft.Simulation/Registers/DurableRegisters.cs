@@ -140,6 +140,14 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     public void OnRestored(long index) => machine.OnRestored(index);
 
+    public void OnEpochStarted(Epoch epoch)
+    {
+        if (epoch.Cause == EpochCause.Restore)
+        {
+            machine.OnEpochStarted(epoch);
+        }
+    }
+
     public void Dispose() => _isOpen = false;
 
     private static int KeyOf(byte[] block) => BitConverter.ToInt32(block);
@@ -218,6 +226,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     {
         private readonly List<byte[]> _blocks = [];
         private readonly IStateMachineRestore _entities = owner.Entities.BeginRestore();
+        private bool _hasEntities;
 
         public void Add(ReadOnlyMemory<byte> block)
         {
@@ -225,6 +234,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
             if (EntityTable.TryUnwrap(block, out var inner))
             {
                 _entities.Add(inner);
+                _hasEntities = true;
             }
             else
             {
@@ -238,7 +248,12 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
         public void Complete()
         {
-            _entities.Complete();
+            // A manual restore has only registers and locks. It keeps the entities, whose model knows no rewinds.
+            if (_hasEntities)
+            {
+                _entities.Complete();
+            }
+
             var kept = owner._committed.Where(IsRegister).ExceptBy(_blocks.Where(IsRegister).Select(KeyOf), KeyOf);
             owner.Load(_blocks[0].Length == 0 ? [.. _blocks.Skip(1), .. kept] : _blocks);
             (owner._isChanged, owner._isRestoring) = (true, false);

@@ -32,12 +32,14 @@ public sealed class StateOnDiskTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task On_disk_state_rejects_a_manual_restore() => await RunAsync(async server =>
-    {
-        await VisitAsync(server, 1);
+    public async Task On_disk_state_may_exceed_the_limit_for_a_restore_in_memory() => await RunAsync(server =>
+        UntilAsync<RestoreBegun>(server, new BeginRestore(RaftSettings.Create(Config).Snapshots.MaxRestoreBytes + 1, 0)));
 
-        Assert.Equal(RaftOutcome.NotDone, (await UntilAsync<RestoreRefused>(server, new BeginRestore(10, 0))).Outcome);
-    });
+    [Fact]
+    public async Task Entities_reject_an_upload() => await RunAsync(
+        async server =>
+            Assert.Equal(RaftOutcome.NotDone, (await UntilAsync<RestoreRefused>(server, new BeginRestore(10, 0))).Outcome),
+        static () => new Raft.Persistence.EntityLog());
 
     [Fact]
     public async Task On_disk_state_without_its_journal_is_neither_served_nor_changed()
@@ -48,11 +50,13 @@ public sealed class StateOnDiskTests : IDisposable
         Directory.Move(_directory["old", "g", "n1", "state"], State);
 
         await RunAsync(
-            server => UntilAsync<Unavailable>(server, new GetStatus(), down => down.Message.Contains("belongs to group")));
+            server => UntilAsync<Unavailable>(server, new GetStatus(), down => IsRefusal(down.Message)));
 
         using var visits = new Visits();
         visits.Open(State);
         Assert.Equal(1L, visits.Query("/"));
+
+        static bool IsRefusal(string text) => text.Contains("belongs to group") && text.Contains("raftctl backup restore");
     }
 
     [Theory]
