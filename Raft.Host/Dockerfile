@@ -12,6 +12,8 @@ COPY src/Raft.Tables/Raft.Tables.csproj src/Raft.Tables/
 COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
 COPY src/Raft.Commands/Raft.Commands.csproj src/Raft.Commands/
 COPY src/Raft.Hyperion/Raft.Hyperion.csproj src/Raft.Hyperion/
+COPY src/Raft.Azure/Raft.Azure.csproj src/Raft.Azure/
+COPY src/Raft.S3/Raft.S3.csproj src/Raft.S3/
 COPY src/Raft.Sql/Raft.Sql.csproj src/Raft.Sql/
 COPY Raft.Host/Raft.Host.csproj Raft.Host/
 # ReadyToRun compilation halves startup time, and makes the first election as fast as later ones.
@@ -26,6 +28,8 @@ COPY src/Raft.Tables/ src/Raft.Tables/
 COPY src/Raft.Cluster/ src/Raft.Cluster/
 COPY src/Raft.Commands/ src/Raft.Commands/
 COPY src/Raft.Hyperion/ src/Raft.Hyperion/
+COPY src/Raft.Azure/ src/Raft.Azure/
+COPY src/Raft.S3/ src/Raft.S3/
 COPY src/Raft.Sql/ src/Raft.Sql/
 COPY Raft.Host/ Raft.Host/
 RUN dotnet publish Raft.Host/Raft.Host.csproj -c Release --no-restore --use-current-runtime --no-self-contained \
@@ -37,7 +41,7 @@ COPY --from=build /out ./
 COPY hocon/ /app/hocon/
 
 # Volumes mounted here inherit this owner, so the process does not need to run as root.
-RUN mkdir -p /data /certificates /authority && chown "$APP_UID" /data /certificates /authority
+RUN mkdir -p /data /backups /certificates /authority && chown "$APP_UID" /data /backups /certificates /authority
 USER $APP_UID
 VOLUME /data
 # The host listens on all of the container's interfaces, so it refuses to start unless you set either Raft__Tls__Certificate and

@@ -9,7 +9,7 @@ public sealed class LayerTests
     internal static readonly string[] Libraries =
     [
         "Raft.Actors", "Raft.Tables", "Raft.Partitions", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion",
-        "Raft.Persistence", "Raft.Sql", "Raft.TestKit",
+        "Raft.Persistence", "Raft.Sql", "Raft.TestKit", "Raft.S3", "Raft.Azure",
     ];
 
     private static readonly string[] PublicNamespaces =

@@ -27,10 +27,9 @@ public sealed class SettingFormsTests
     {
         string[] withoutProperty =
         [
-            "Text: backup.encryption-key-file disk-dispatcher.executor disk-dispatcher.type group "
-                + "node-dispatcher.executor node-dispatcher.type "
-                + "node-mailbox.mailbox-type server-id state-machine-dispatcher.executor state-machine-dispatcher.type "
-                + "tls.authority",
+            "Text: backup.encryption-key-file disk-dispatcher.executor disk-dispatcher.type group node-dispatcher.executor "
+                + "node-dispatcher.type node-mailbox.mailbox-type server-id state-machine-dispatcher.executor "
+                + "state-machine-dispatcher.type tls.authority",
             "Size: node-mailbox.max-bytes",
             "Integer: disk-dispatcher.dedicated-threads.count disk-dispatcher.throughput node-dispatcher.throughput "
                 + "node-mailbox.max-requests state-machine-dispatcher.dedicated-threads.count "

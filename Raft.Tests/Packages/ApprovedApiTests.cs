@@ -67,6 +67,8 @@ public sealed class ApprovedApiTests
             .Select(static element => element.Attribute("Include")!.Value)
             // This reference only raises the version of a transitive dependency.
             .Where(static name => name != "System.Linq.Async")
+            // The AWS SDK loads this one by name.
+            .Where(static name => name != "AWSSDK.SecurityToken")
             // The assemblies of these packages have other names.
             .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name)
             .Select(static name => name == "ZstdSharp.Port" ? "ZstdSharp" : name)

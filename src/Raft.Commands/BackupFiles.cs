@@ -51,7 +51,8 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
     public StoreUrl StoreOf(string? argument) => (argument, Variable(UrlVariable)) switch
     {
         ({ Length: > 0 }, _) => StoreUrl.Parse("the location", argument),
-        (null, { Length: > 0 } url) when !url.Equals("none", StringComparison.OrdinalIgnoreCase) => StoreUrl.Parse(UrlVariable, url),
+        (null, { Length: > 0 } url) when !url.Equals("none", StringComparison.OrdinalIgnoreCase) =>
+            StoreUrl.Parse(UrlVariable, url),
         _ => throw new UsageException($"name a folder or a URL, or set {UrlVariable}"),
     };
 

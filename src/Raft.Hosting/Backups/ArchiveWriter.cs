@@ -30,7 +30,9 @@ internal sealed class ArchiveWriter(Stream output)
         return result;
 
         Task EncodeAsync(Stream file) => codec.EncodeAsync(
-            file, async content => result = await write(new ArchiveWriter(content)).ConfigureAwait(false), CancellationToken.None);
+            file,
+            async content => result = await write(new ArchiveWriter(content)).ConfigureAwait(false),
+            CancellationToken.None);
     }
 
     /// <summary>Appends a record. Only blocks and the beginnings of parts may remain in the buffer afterwards.</summary>

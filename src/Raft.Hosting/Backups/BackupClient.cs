@@ -35,7 +35,7 @@ public sealed class BackupClient
     /// <param name="archive">The stream, positioned at the start of the archive.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The archive's contents.</returns>
-    /// <exception cref="InvalidDataException">The archive is truncated, damaged or encrypted, or has an unknown format.</exception>
+    /// <exception cref="InvalidDataException">The archive is truncated, damaged, encrypted or of an unknown format.</exception>
     public static Task<BackupManifest> VerifyAsync(Stream archive, CancellationToken cancellationToken = default) =>
         VerifyWithAsync(ObjectCodec.Unencrypted, archive, cancellationToken);
 
@@ -45,7 +45,7 @@ public sealed class BackupClient
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The backup's contents.</returns>
     /// <exception cref="RaftConfigurationException">A key is malformed.</exception>
-    /// <exception cref="InvalidDataException">The backup is truncated, damaged, or not encrypted with one of the keys.</exception>
+    /// <exception cref="InvalidDataException">The backup is truncated, damaged, or not encrypted with such a key.</exception>
     public static Task<BackupManifest> VerifyEncryptedAsync(
         Stream archive, string encryptionKey, CancellationToken cancellationToken = default)
     {

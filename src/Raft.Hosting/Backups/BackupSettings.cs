@@ -45,14 +45,15 @@ internal sealed record BackupSettings(
     public static ObjectCodec ReadCodec(Config config)
     {
         var keys = EncryptionKeys.Read(ReadText($"{Path}.encryption-key"), ReadText($"{Path}.encryption-key-file"));
-        return new ObjectCodec(
-            keys,
-            RaftSettingsReader.ReadValue(config, $"{Path}.allow-unencrypted", SettingType.Boolean, static one => one.GetBoolean()));
+        var allowsUnencrypted = RaftSettingsReader.ReadValue(
+            config, $"{Path}.allow-unencrypted", SettingType.Boolean, static one => one.GetBoolean());
+        return new ObjectCodec(keys, allowsUnencrypted);
 
         // HOCON reads a list or a section as no string at all, which would silently turn encryption off.
         (string, string) ReadText(string path) => config.GetValue(path) switch
         {
-            var list when list.IsArray() => (path, string.Join(',', list.GetArray().Select(static one => one.GetString() ?? "?"))),
+            var list when list.IsArray() =>
+                (path, string.Join(',', list.GetArray().Select(static one => one.GetString() ?? "?"))),
             var text when text.IsString() && text.GetString() is { } value => (path, value),
             _ => throw new RaftConfigurationException($"{path} must be a string in quotes"),
         };

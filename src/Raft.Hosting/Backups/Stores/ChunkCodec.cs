@@ -68,7 +68,7 @@ internal sealed class ChunkCodec(AesGcm? cipher) : IDisposable
         return PrefixBytes + frame.Length + TrailerBytes;
     }
 
-    /// <summary>Verifies and decodes the next chunk, which it overwrites. Returns the content's length; null for damage.</summary>
+    /// <summary>Verifies and decodes the next chunk, which it overwrites. Returns its content's length, or null.</summary>
     public int? Decode(Span<byte> chunk, Span<byte> content)
     {
         if (!TryVerify(chunk))

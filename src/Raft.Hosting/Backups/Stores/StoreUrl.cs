@@ -2,13 +2,6 @@ using Raft.Settings;
 
 namespace Raft.Backups.Stores;
 
-/// <summary>Opens the stores of one cloud provider. An optional package implements it.</summary>
-internal interface IObjectStoreProvider
-{
-    /// <summary>Returns the store at a URL, without any I/O.</summary>
-    IObjectStore Open(StoreUrl url);
-}
-
 /// <summary>
 /// The location of a store, or of one object in it: a path, a <c>file:</c> URL, <c>s3://bucket/prefix</c> or
 /// <c>azblob://container/prefix</c>. It never contains a secret, because it appears in logs and on command lines.
@@ -89,14 +82,14 @@ internal sealed record StoreUrl
 
     /// <summary>Returns the store, which neither compresses nor encrypts. This does no I/O.</summary>
     /// <exception cref="RaftConfigurationException">The application does not reference the provider's package.</exception>
-    public IObjectStore Open() => FindProvider()?.Open(this) ?? new FolderStore(Path);
+    public IObjectStore Open() => FindProvider() is { } provider ? new BucketStore(this, provider) : new FolderStore(Path);
 
     /// <summary>Loads the package that this URL needs; returns null for a folder.</summary>
     /// <exception cref="RaftConfigurationException">The application does not reference the package.</exception>
-    public IObjectStoreProvider? FindProvider() => Scheme switch
+    public IBucketProvider? FindProvider() => Scheme switch
     {
-        S3 => OptionalPackage.Require<IObjectStoreProvider>("Raft.S3", "S3Provider", $"The backup URL {this}"),
-        Azure => OptionalPackage.Require<IObjectStoreProvider>("Raft.Azure", "AzureProvider", $"The backup URL {this}"),
+        S3 => OptionalPackage.Require<IBucketProvider>("Raft.S3", "S3Provider", $"The backup URL {this}"),
+        Azure => OptionalPackage.Require<IBucketProvider>("Raft.Azure", "AzureProvider", $"The backup URL {this}"),
         _ => null,
     };
 
@@ -131,7 +124,7 @@ internal sealed record StoreUrl
 
         if (names[0].Length == 0 || !names[0].All(IsNameCharacter) || !names.All(ObjectKeys.IsValidName))
         {
-            throw new FormatException($"write it as {scheme}://bucket/prefix, and name a server with ?endpoint=https://host:port");
+            throw new FormatException($"write it as {scheme}://bucket/prefix, and name a server with ?endpoint=URL");
         }
 
         var options = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);

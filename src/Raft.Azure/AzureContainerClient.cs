@@ -1,0 +1,83 @@
+using System.Text;
+using Azure;
+using Azure.Storage.Blobs;
+using Azure.Storage.Blobs.Models;
+using Azure.Storage.Blobs.Specialized;
+using Raft.Backups.Stores;
+
+namespace Raft.Azure;
+
+/// <summary>
+/// The requests to one container. The parts of an upload are uncommitted blocks, which no request can discard without touching
+/// the blob. Azure deletes them after a week.
+/// </summary>
+internal sealed class AzureContainerClient(BlobContainerClient container) : IBucketClient
+{
+    // With options, an upload replaces an existing blob.
+    public Task PutAsync(string path, Stream content, CancellationToken cancellationToken) =>
+        container.GetBlockBlobClient(path).UploadAsync(content, new BlobUploadOptions(), cancellationToken);
+
+    // Two writers of a blob share its uncommitted blocks, so each needs IDs of its own.
+    public Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken) =>
+        Task.FromResult(Guid.NewGuid().ToString("N"));
+
+    public async Task<string> PutPartAsync(
+        string path, string upload, int number, Stream content, CancellationToken cancellationToken)
+    {
+        var id = Convert.ToBase64String(Encoding.ASCII.GetBytes($"{upload}{number:x8}"));
+        await container.GetBlockBlobClient(path).StageBlockAsync(id, content, options: null, cancellationToken)
+            .ConfigureAwait(false);
+        return id;
+    }
+
+    public Task CompleteUploadAsync(
+        string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken) =>
+        container.GetBlockBlobClient(path).CommitBlockListAsync(tags, new CommitBlockListOptions(), cancellationToken);
+
+    public Task AbortUploadAsync(string path, string upload, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task<IEnumerable<(string Path, string Upload)>> ListUploadsAsync(
+        string prefix, DateTime before, CancellationToken cancellationToken) =>
+        Task.FromResult<IEnumerable<(string, string)>>([]);
+
+    public async Task<Stream?> GetAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var response = await container.GetBlobClient(path).DownloadStreamingAsync(options: null, cancellationToken)
+                .ConfigureAwait(false);
+            return response.Value.Content;
+        }
+        catch (RequestFailedException missing) when (missing.ErrorCode == BlobErrorCode.BlobNotFound)
+        {
+            return null;
+        }
+    }
+
+    public async Task<(IEnumerable<StoredObject> Objects, string? Next)> ListAsync(
+        string prefix, string? page, CancellationToken cancellationToken)
+    {
+        var listing = container.GetBlobsByHierarchyAsync(BlobTraits.None, BlobStates.None, "/", prefix, cancellationToken);
+        var first = await listing.AsPages(page).FirstAsync(cancellationToken).ConfigureAwait(false);
+        var objects = first.Values.Select(static one => one.IsPrefix
+            ? new StoredObject(one.Prefix, 0, IsFolder: true)
+            : new StoredObject(one.Blob.Name, one.Blob.Properties.ContentLength ?? 0, IsFolder: false));
+        return (objects, string.IsNullOrEmpty(first.ContinuationToken) ? null : first.ContinuationToken);
+    }
+
+    public async Task DeleteAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await container.DeleteBlobAsync(path, cancellationToken: cancellationToken).ConfigureAwait(false);
+        }
+        catch (RequestFailedException missing) when (missing.ErrorCode == BlobErrorCode.BlobNotFound)
+        {
+            // DeleteIfExists would also accept a missing container.
+        }
+    }
+
+    public void Dispose()
+    {
+    }
+}

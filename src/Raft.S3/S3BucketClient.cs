@@ -1,0 +1,97 @@
+using Amazon.S3;
+using Amazon.S3.Model;
+using Raft.Backups.Stores;
+
+namespace Raft.S3;
+
+/// <summary>The requests to one S3 bucket. The SDK returns null for each empty list.</summary>
+internal sealed class S3BucketClient(AmazonS3Client client, string bucket, bool isChunked) : IBucketClient
+{
+    public Task PutAsync(string path, Stream content, CancellationToken cancellationToken) => client.PutObjectAsync(
+        new PutObjectRequest { BucketName = bucket, Key = path, InputStream = content, UseChunkEncoding = isChunked },
+        cancellationToken);
+
+    public async Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken) =>
+        (await client.InitiateMultipartUploadAsync(bucket, path, cancellationToken).ConfigureAwait(false)).UploadId;
+
+    public async Task<string> PutPartAsync(
+        string path, string upload, int number, Stream content, CancellationToken cancellationToken)
+    {
+        var request = new UploadPartRequest
+        {
+            BucketName = bucket,
+            Key = path,
+            UploadId = upload,
+            PartNumber = number,
+            InputStream = content,
+            PartSize = content.Length,
+            UseChunkEncoding = isChunked,
+        };
+        return (await client.UploadPartAsync(request, cancellationToken).ConfigureAwait(false)).ETag;
+    }
+
+    public Task CompleteUploadAsync(string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken)
+    {
+        var request = new CompleteMultipartUploadRequest
+        {
+            BucketName = bucket,
+            Key = path,
+            UploadId = upload,
+            PartETags = [.. tags.Select(static (tag, position) => new PartETag(position + 1, tag))],
+        };
+        return client.CompleteMultipartUploadAsync(request, cancellationToken);
+    }
+
+    public Task AbortUploadAsync(string path, string upload, CancellationToken cancellationToken) =>
+        client.AbortMultipartUploadAsync(bucket, path, upload, cancellationToken);
+
+    public async Task<IEnumerable<(string Path, string Upload)>> ListUploadsAsync(
+        string prefix, DateTime before, CancellationToken cancellationToken)
+    {
+        var response = await client.ListMultipartUploadsAsync(bucket, prefix, cancellationToken).ConfigureAwait(false);
+        return
+            from upload in response.MultipartUploads ?? []
+            where upload.Initiated?.ToUniversalTime() < before && upload.Key.StartsWith(prefix, StringComparison.Ordinal)
+            select (upload.Key, upload.UploadId);
+    }
+
+    public async Task<Stream?> GetAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await client.GetObjectAsync(bucket, path, cancellationToken).ConfigureAwait(false)).ResponseStream;
+        }
+        catch (AmazonS3Exception missing) when (missing.ErrorCode == "NoSuchKey")
+        {
+            return null;
+        }
+    }
+
+    public async Task<(IEnumerable<StoredObject> Objects, string? Next)> ListAsync(
+        string prefix, string? page, CancellationToken cancellationToken)
+    {
+        var request = new ListObjectsV2Request
+        {
+            BucketName = bucket,
+            Prefix = prefix,
+            Delimiter = "/",
+            ContinuationToken = page,
+        };
+        var response = await client.ListObjectsV2Async(request, cancellationToken).ConfigureAwait(false);
+
+        // The SDK takes any response with status 200, such as a web page, for an empty listing.
+        if (response.Name is null || (response.IsTruncated == true && string.IsNullOrEmpty(response.NextContinuationToken)))
+        {
+            throw new IOException("the response is not a complete S3 listing; check the endpoint");
+        }
+
+        var objects = (response.S3Objects ?? []).Select(static one => new StoredObject(one.Key, one.Size ?? 0, IsFolder: false));
+        var folders = (response.CommonPrefixes ?? []).Select(static name => new StoredObject(name, 0, IsFolder: true));
+        return (objects.Concat(folders), response.IsTruncated == true ? response.NextContinuationToken : null);
+    }
+
+    public Task DeleteAsync(string path, CancellationToken cancellationToken) =>
+        client.DeleteObjectAsync(bucket, path, cancellationToken);
+
+    public void Dispose() => client.Dispose();
+}
