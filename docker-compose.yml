@@ -2,6 +2,7 @@
 # HTTP is published on ports 8080, 8081 and 8082, on loopback only, because it has no authentication.
 #   docker-compose up --build
 #   curl -X PUT --data-binary hello http://127.0.0.1:8080/kv/greeting
+#   docker-compose exec n1 dotnet Raft.Host.dll backup list
 # Start two more servers, which join the group:
 #   docker-compose --profile more up
 # The servers authenticate one another with certificates, which the `certificates` service creates on first start.
@@ -36,6 +37,8 @@ x-environment: &environment
   Raft__Listen: 0.0.0.0:4053
   Host__HttpUrl: http://*:8080
   Raft__Storage__Directory: /data
+  # Backups and the log archive go to a volume that all servers share. deploy/compose/minio.yml uses a bucket instead.
+  Raft__Backup__Url: /backups
   Raft__Tls__Authority: /certificates/authority.pem
   # HTTP also listens on all of the container's interfaces, without TLS or authentication. It is published on loopback only.
   Host__Insecure: http
@@ -62,7 +65,7 @@ services:
       <<: *environment
       Raft__Tls__Certificate: /certificates/n1/n1.pfx
     ports: ["127.0.0.1:8080:8080"]
-    volumes: ["n1-data:/data", "certificates:/certificates:ro"]
+    volumes: ["n1-data:/data", "backups:/backups", "certificates:/certificates:ro"]
 
   n2:
     <<: *node
@@ -71,7 +74,7 @@ services:
       <<: *environment
       Raft__Tls__Certificate: /certificates/n2/n2.pfx
     ports: ["127.0.0.1:8081:8080"]
-    volumes: ["n2-data:/data", "certificates:/certificates:ro"]
+    volumes: ["n2-data:/data", "backups:/backups", "certificates:/certificates:ro"]
 
   n3:
     <<: *node
@@ -80,7 +83,7 @@ services:
       <<: *environment
       Raft__Tls__Certificate: /certificates/n3/n3.pfx
     ports: ["127.0.0.1:8082:8080"]
-    volumes: ["n3-data:/data", "certificates:/certificates:ro"]
+    volumes: ["n3-data:/data", "backups:/backups", "certificates:/certificates:ro"]
 
   n4:
     <<: *node
@@ -90,7 +93,7 @@ services:
       <<: *environment
       Raft__Discovery__BootstrapExpect: 0
       Raft__Tls__Certificate: /certificates/n4/n4.pfx
-    volumes: ["n4-data:/data", "certificates:/certificates:ro"]
+    volumes: ["n4-data:/data", "backups:/backups", "certificates:/certificates:ro"]
 
   n5:
     <<: *node
@@ -100,7 +103,7 @@ services:
       <<: *environment
       Raft__Discovery__BootstrapExpect: 0
       Raft__Tls__Certificate: /certificates/n5/n5.pfx
-    volumes: ["n5-data:/data", "certificates:/certificates:ro"]
+    volumes: ["n5-data:/data", "backups:/backups", "certificates:/certificates:ro"]
 
 volumes:
   n1-data:
@@ -108,5 +111,6 @@ volumes:
   n3-data:
   n4-data:
   n5-data:
+  backups:
   certificates:
   authority:

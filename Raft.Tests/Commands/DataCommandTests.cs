@@ -73,6 +73,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
         var file = Path.Combine(directory.Path, "backup");
         var live = Lines(await RunAsync("table export"));
+        _environment["Raft__Backup__EncryptionKey"] = isPartitioned ? new string('7', 64) : string.Empty;
         await RunAsync("backup create", file);
         await app.StopAsync();
         Assert.Equal(isPartitioned ? 7 : 6, live.Length);

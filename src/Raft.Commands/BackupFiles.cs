@@ -78,30 +78,19 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
     /// </summary>
     public static async Task<Stream> OpenSeekableAsync(string location, ParseResult parsed)
     {
-        if (Locate(location) is { IsLocal: true } local)
+        if (Locate(location) is not { IsLocal: true } local)
         {
-            return OpenFile(local.Path);
+            return await ReadAsync(location, (download, _) => CopyToTemporaryFileAsync(download, parsed));
         }
 
-        var path = Path.Combine(Path.GetTempPath(), $"raftctl-{Path.GetRandomFileName()}{ArchiveFormat.Extension}");
-        await PrivateFiles.CreateStandalone(path).DisposeAsync();
-        var copy = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, BufferBytes);
-        try
+        var file = OpenFile(local.Path);
+        if (file.CanSeek)
         {
-            // The file has no name from here on, so even a killed process leaves nothing behind.
-            File.Delete(path);
-            return await ProgressBar.RunAsync(parsed, "downloading", report => ReadAsync(location, async (download, length) =>
-            {
-                await new ProgressStream(download, length, report).CopyToAsync(copy, BufferBytes);
-                copy.Position = 0;
-                return copy;
-            }));
+            return file;
         }
-        catch
-        {
-            await copy.DisposeAsync();
-            throw;
-        }
+
+        await using var pipe = file;
+        return await CopyToTemporaryFileAsync(pipe, parsed);
     }
 
     /// <summary>Writes a new backup, which appears only when it is complete.</summary>
@@ -124,6 +113,29 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
         T result = default!;
         await store.PutAsync(key, async output => result = await write(new ArchiveWriter(output)), CancellationToken.None);
         return result;
+    }
+
+    private static async Task<Stream> CopyToTemporaryFileAsync(Stream source, ParseResult parsed)
+    {
+        var path = Path.Combine(Path.GetTempPath(), $"raftctl-{Path.GetRandomFileName()}{ArchiveFormat.Extension}");
+        await PrivateFiles.CreateStandalone(path).DisposeAsync();
+        var copy = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, BufferBytes);
+        try
+        {
+            // The file has no name from here on, so even a killed process leaves nothing behind.
+            File.Delete(path);
+            return await ProgressBar.RunAsync(parsed, "downloading", async report =>
+            {
+                await new ProgressStream(source, totalBytes: null, report).CopyToAsync(copy, BufferBytes);
+                copy.Position = 0;
+                return copy;
+            });
+        }
+        catch
+        {
+            await copy.DisposeAsync();
+            throw;
+        }
     }
 
     // A file's name may have a colon, as in a time of day.

@@ -1,9 +1,11 @@
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Backups.Stores;
 using Raft.Hosting;
 using Raft.Settings;
+using Raft.Tests.Hosting.Backups.Stores;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -161,6 +163,61 @@ public sealed class BackupScheduleTests : IDisposable
         await WaitAsync(() => Task.FromResult(Directory.Exists(Backups) && Archives().Length == 1));
     }
 
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 2)]
+    public async Task Backups_of_an_unknown_key_make_only_a_new_cluster_wait(bool isNew, int expected)
+    {
+        var ports = HostGroup.FreePorts(1);
+        var first = await WriteFirstBackupAsync(ports, $"encryption-key = \"{ObjectCodecTests.OldKey}\"");
+        File.Move(first, PathIn(2020, first));
+        if (isNew)
+        {
+            Directory.Delete(_directory["n0"], recursive: true);
+        }
+
+        await using var runtime = Start(ports, 0, $"encryption-key = [\"{ObjectCodecTests.NewKey}\"]");
+        await WaitAsync(() => Task.FromResult(Archives().Length + Directory.GetFiles(Backups, "*.waiting").Length == 2));
+
+        Assert.Equal(expected, Archives().Length);
+    }
+
+    [Fact]
+    public async Task Backup_that_could_not_be_read_supersedes_others_only_once_a_later_read_succeeds()
+    {
+        var written = await File.ReadAllBytesAsync(await WriteFirstBackupAsync(HostGroup.FreePorts(1)));
+        using var store = new ObservedStore(_directory["other"]);
+        var files = new BackupDirectory(store, new Dictionary<string, string>(), Akka.Event.NoLogger.Instance);
+        var now = DateTimeOffset.UtcNow;
+        string[] keys = [files.KeyAt(now.AddDays(-2)), files.KeyAt(now.AddDays(-1))];
+        await Task.WhenAll(keys.Select(key => new FolderStore(store.Location).PutAsync(key, written)));
+
+        store.Unreadable = keys[1];
+        Assert.Equal(keys, await PruneAsync(now));
+        store.Unreadable = null;
+        Assert.Equal(keys[1..], await PruneAsync(now.AddMinutes(6)));
+
+        async Task<IEnumerable<string>> PruneAsync(DateTimeOffset time)
+        {
+            await files.RefreshAsync(time, default);
+            await files.PruneAsync(keep: 1, default);
+            return (await store.ListAsync(string.Empty, default)).Select(static one => one.Name);
+        }
+    }
+
+    [Fact]
+    public async Task Idle_schedule_lists_the_store_ever_more_rarely()
+    {
+        await using var runtime = Start(HostGroup.FreePorts(1), 0, "url = none");
+        using var store = new ObservedStore(Backups);
+        var settings = new BackupSettings(Backups, TimeSpan.FromHours(1), 1, ["diary", "locks"]);
+
+        new BackupSchedule(runtime.ActorSystem, runtime.GetServer("diary"), runtime.Backups, store, settings).Start();
+
+        await WaitAsync(() => Task.FromResult(Directory.Exists(Backups) && Archives().Length == 1));
+        await WaitAsync(() => Task.FromResult(Stopwatch.GetElapsedTime(store.ListedAt).TotalSeconds > 5));
+    }
+
     [Fact]
     public async Task Health_is_degraded_while_backups_fail()
     {
@@ -245,6 +302,33 @@ public sealed class BackupScheduleTests : IDisposable
             """));
 
     private static string ServerOf(int id, int port) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""";
+
+    private sealed class ObservedStore(string folder) : IObjectStore
+    {
+        private readonly EncodedStore _inner = new(new FolderStore(folder), ObjectCodec.Unencrypted);
+
+        public string Location => folder;
+
+        public string? Unreadable { get; set; }
+
+        public long ListedAt { get; private set; }
+
+        public Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
+            _inner.PutAsync(key, write, cancellationToken);
+
+        public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
+            key == Unreadable ? throw new IOException("the connection was reset") : _inner.OpenAsync(key, cancellationToken);
+
+        public Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken)
+        {
+            ListedAt = Stopwatch.GetTimestamp();
+            return _inner.ListAsync(folder, cancellationToken);
+        }
+
+        public Task DeleteAsync(string key, CancellationToken cancellationToken) => _inner.DeleteAsync(key, cancellationToken);
+
+        public void Dispose() => _inner.Dispose();
+    }
 
     private sealed class Diary(bool failsSnapshots) : IStateMachine
     {

@@ -18,8 +18,22 @@ env: {}
 # Use block storage, not a shared file system. An empty class is the cluster's default.
 storage: { size: 10Gi, class: "" }
 
-# The name of a ReadWriteMany claim for scheduled backups. Empty: none.
-backup: { claim: "", interval: 6h, keep: 28 }
+# Scheduled backups and the log archive. Without a URL or a claim there are none.
+backup:
+  # A bucket, such as s3://my-bucket/kv?region=eu-west-1 or azblob://my-container/kv?account=myaccount.
+  url: ""
+  # The name of a ReadWriteMany claim, which is mounted at /backups, and is used if there is no URL.
+  claim: ""
+  # The name of a secret whose keys become environment variables: Raft__Backup__EncryptionKey, and credentials such as
+  # AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AZURE_STORAGE_CONNECTION_STRING.
+  secret: ""
+  interval: 6h
+  keep: 28
+
+# These give the pods a cloud identity instead of credentials, such as eks.amazonaws.com/role-arn, or
+# azure.workload.identity/client-id with the label azure.workload.identity/use: "true".
+serviceAccountAnnotations: {}
+podLabels: {}
 
 # No CPU limit, because a throttled leader misses heartbeats. Memory must hold the state twice.
 resources:

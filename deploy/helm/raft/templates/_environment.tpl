@@ -30,8 +30,8 @@
 - { name: Host__Http__AllowedHosts, value: "{{ $name }}.{{ $zone }}" }
 - { name: Raft__Group, value: kv }
 {{- end }}
-{{- with .Values.backup }}{{ if .claim }}
-- { name: Raft__Backup__Url, value: /backups }
+{{- with .Values.backup }}{{ if or .url .claim }}
+- { name: Raft__Backup__Url, value: {{ .url | default "/backups" | quote }} }
 - { name: Raft__Backup__Interval, value: {{ quote .interval }} }
 - { name: Raft__Backup__Keep, value: {{ quote .keep }} }
 {{- end }}{{ end }}

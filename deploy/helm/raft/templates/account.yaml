@@ -1,7 +1,11 @@
 # A stopping pod reads the number of replicas, to tell a restart from a scale-down.
 apiVersion: v1
 kind: ServiceAccount
-metadata: { name: {{ .Release.Name }} }
+metadata:
+  name: {{ .Release.Name }}
+  {{- with .Values.serviceAccountAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -17,7 +17,11 @@ spec:
     matchLabels: { app: {{ $name }} }
   template:
     metadata:
-      labels: { app: {{ $name }} }
+      labels:
+        app: {{ $name }}
+        {{- range $key, $value := .Values.podLabels }}
+        {{ $key }}: {{ quote $value }}
+        {{- end }}
       annotations: { kubectl.kubernetes.io/default-container: server }
     spec:
       serviceAccountName: {{ $name }}
@@ -89,6 +93,9 @@ spec:
           image: {{ .Values.application.image | default .Values.hostImage }}
           ports: [{ name: raft, containerPort: 4053 }, { name: web, containerPort: 8080 }]
           env: *environment
+          {{- with .Values.backup.secret }}
+          envFrom: [{ secretRef: { name: {{ . }} } }]
+          {{- end }}
           resources: *resources
           securityContext: *restricted
           # These two never probe readiness, or a lost quorum would restart the survivors. A long journal takes minutes.

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Raft.Settings;
 
 namespace Raft.Backups.Stores;
 

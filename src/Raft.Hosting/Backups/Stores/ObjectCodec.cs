@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups.Stores;
 
@@ -184,7 +186,7 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
             ObjectDisposedException.ThrowIf(_state == State.Disposed, this);
             if (_failure is not null)
             {
-                System.Runtime.ExceptionServices.ExceptionDispatchInfo.Throw(_failure);
+                ExceptionDispatchInfo.Throw(_failure);
             }
 
             try
@@ -247,7 +249,7 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
                 }
 
                 // The reader of the backup reports any other beginning, and no key would help with that.
-                if (magic.SequenceEqual(Actors.Storage.Snapshots.ArchiveRecords.Magic[..^1]))
+                if (magic.SequenceEqual(ArchiveRecords.Magic[..^1]))
                 {
                     codec.RequireUnencryptedAllowed();
                 }

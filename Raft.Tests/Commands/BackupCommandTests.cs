@@ -1,0 +1,199 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Backups;
+using Raft.Backups.Stores;
+using Raft.Collections;
+using Raft.Commands;
+using Raft.Hosting;
+using Raft.Tests.Hosting.Backups.Stores;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Commands;
+
+/// <summary>Tests <c>raftctl backup</c> and <see cref="BackupClient"/> with encrypted backups, in each kind of store.</summary>
+[Trait("Category", LongTest.Category)]
+public sealed class BackupCommandTests : IDisposable
+{
+    private const string KeyVariable = "Raft__Backup__EncryptionKey";
+    private const string OldKey = ObjectCodecTests.OldKey;
+    private const string NewKey = ObjectCodecTests.NewKey;
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly Dictionary<string, string> _environment = [];
+
+    [Fact]
+    public Task Scheduled_backup_in_a_folder_is_listed_verified_and_restored() =>
+        RunDrillAsync(Directory.CreateDirectory(_directory["backups"]).FullName);
+
+    [BucketTheory]
+    [InlineData("minio")]
+    [InlineData("azurite")]
+    [Trait("Category", ProcessGroup.Category)]
+    public async Task Scheduled_backup_in_a_bucket_is_listed_verified_and_restored(string kind)
+    {
+        using var server = BucketServer.Of(kind);
+        var url = server.UrlOf($"{await server.CreateBucketAsync()}/shop");
+
+        await RunDrillAsync(url);
+
+        // The credentials belong to a process, so these need one of their own.
+        var start = new System.Diagnostics.ProcessStartInfo(
+            "dotnet", [Path.Combine(Documentation.RepositoryFiles.OutputOf("Raft.Tool"), "raftctl.dll"), "backup", "list", url])
+        {
+            RedirectStandardError = true,
+            Environment = { ["AWS_SECRET_ACCESS_KEY"] = "d3Jvbmc=", ["AZURE_STORAGE_KEY"] = "d3Jvbmc=" },
+        };
+        using var denied = Spawner.Start(start);
+        Assert.Matches("^failed to list .*: access is denied .*\n$", await denied.StandardError.ReadToEndAsync());
+    }
+
+    [Fact]
+    public async Task Client_writes_and_restores_encrypted_backups_and_refuses_others()
+    {
+        _environment["Raft__Backup__EncryptionKeyFile"] = _directory["keys"];
+        await File.WriteAllLinesAsync(_directory["keys"], [NewKey, OldKey]);
+        await using var app = await StartAsync();
+        var backups = app.Services.GetRequiredService<RaftRuntime>().Backups;
+        using var stream = new MemoryStream();
+        await NotesOf(app).SetAsync("note", "good");
+        await backups.WriteAsync(stream);
+        await backups.WriteAsync(_directory["file"]);
+        await NotesOf(app).SetAsync("note", "bad");
+
+        foreach (var bytes in new[] { stream.ToArray(), await File.ReadAllBytesAsync(_directory["file"]) })
+        {
+            await BackupClient.VerifyEncryptedAsync(new MemoryStream(bytes), NewKey);
+            await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(new MemoryStream(bytes)));
+        }
+
+        var plain = new MemoryStream(await DownloadAsync());
+        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => backups.RestoreAsync(plain));
+        Assert.Contains("not encrypted", refusal.Message);
+        stream.Position = 0;
+        await backups.RestoreAsync(stream);
+        Assert.Equal("good", await ReadNoteAsync(app));
+    }
+
+    [Fact]
+    public async Task Unreachable_bucket_does_not_keep_a_server_from_serving()
+    {
+        _environment["Raft__Backup__Url"] = $"s3://bucket?endpoint=http://127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+        await using var app = await StartAsync();
+
+        await NotesOf(app).SetAsync("note", "good");
+
+        Assert.Equal("good", await ReadNoteAsync(app));
+    }
+
+    public void Dispose() => _directory.Dispose();
+
+    private static IReplicatedDictionary<string, string> NotesOf(WebApplication app) =>
+        app.Services.GetRequiredService<RaftRuntime>().GetDictionary<string, string>("notes");
+
+    private static async Task<string?> ReadNoteAsync(WebApplication app) => (await NotesOf(app).GetAsync("note"))?.Value;
+
+    private async Task RunDrillAsync(string location)
+    {
+        var url = StoreUrl.Parse("url", location);
+        using var store = url.Open();
+        _environment["Raft__Backup__Url"] = location;
+        _environment[KeyVariable] = OldKey;
+        await using var app = await StartAsync();
+        await NotesOf(app).SetAsync("note", "good");
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (await ListAsync() is [])
+        {
+            await Task.Delay(100, deadline.Token);
+        }
+
+        var scheduled = Assert.Single(await ListAsync());
+        var manual = UrlOf("manual.raftbackup");
+        Assert.Contains("verified; encrypted", await RunAsync("backup", "create", manual));
+        await RefuseAsync("already exists", "backup", "create", manual);
+        Assert.Equal([scheduled, manual], await ListAsync());
+        await RunAsync("backup", "verify", scheduled);
+        await RefuseAsync("has no rows", "table", "export", "--backup", scheduled);
+        Assert.DoesNotContain(OldKey, await RunAsync("debug", "settings"));
+
+        await NotesOf(app).SetAsync("note", "bad");
+        var good = await store.GetAsync("manual.raftbackup");
+        await store.PutAsync("cut", good[..^1]);
+        await store.PutAsync("damaged", [.. good[..60], (byte)~good[60], .. good[61..]]);
+        await store.PutAsync("foreign", "<html>Welcome</html>"u8.ToArray());
+        await store.PutAsync("plain", await DownloadAsync());
+        await RefuseToReadAsync("cut", "truncated");
+        await RefuseToReadAsync("damaged", "damaged");
+        await RefuseToReadAsync("foreign", "not a backup");
+        await RefuseToReadAsync("missing", url.IsLocal ? "Could not find" : "does not exist");
+        await RefuseToReadAsync("plain", "--allow-unencrypted");
+        await RunAsync("backup", "verify", UrlOf("plain"), "--allow-unencrypted");
+        _environment[KeyVariable] = NewKey;
+        await RefuseToReadAsync("manual.raftbackup", "encrypted with the key of ID");
+        _environment.Remove(KeyVariable);
+        await RefuseToReadAsync("manual.raftbackup", "has no key");
+        Assert.Equal("bad", await ReadNoteAsync(app));
+
+        await File.WriteAllLinesAsync(_directory["keys"], [NewKey, OldKey]);
+        await RunAsync("backup", "restore", manual, "--key-file", _directory["keys"], "--yes");
+        Assert.Equal("good", await ReadNoteAsync(app));
+
+        string UrlOf(string key) => url.Append(key).ToString();
+
+        async Task RefuseToReadAsync(string key, string reason)
+        {
+            await RefuseAsync(reason, "backup", "verify", UrlOf(key));
+            await RefuseAsync(reason, "backup", "restore", UrlOf(key), "--yes");
+            await RefuseAsync(reason, "table", "export", "--backup", UrlOf(key));
+        }
+    }
+
+    private async Task<string[]> ListAsync()
+    {
+        var listing = JsonNode.Parse(await RunAsync("backup", "list", "--json"))!;
+        return [.. listing["backups"]!.AsArray().Select(static one => (string)one!["url"]!)];
+    }
+
+    private async Task<byte[]> DownloadAsync()
+    {
+        using var http = new HttpClient();
+        using var response = await http.PostAsync(new Uri($"{_environment["RAFT_URL"]}/backup"), content: null);
+        return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync();
+    }
+
+    private async Task<string> RunAsync(params string[] arguments)
+    {
+        var (code, output, error) = await HostCommands.RunAsync(_environment, arguments);
+        Assert.True(code == ExitCode.Success, error);
+        return output;
+    }
+
+    private async Task RefuseAsync(string reason, params string[] arguments)
+    {
+        var (code, _, error) = await HostCommands.RunAsync(_environment, arguments);
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains(reason, error);
+    }
+
+    private async Task<WebApplication> StartAsync()
+    {
+        _environment["Raft__ServerId"] = "n1";
+        _environment["Raft__Servers"] = $"n1@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+        _environment["Raft__Storage__Directory"] = _directory["data"];
+        var builder = WebApplication.CreateBuilder(["--environment=Development", "--urls=http://127.0.0.1:0"]);
+        builder.Configuration.AddInMemoryCollection(
+            _environment.Select(static one => KeyValuePair.Create(one.Key.Replace("__", ":"), (string?)one.Value)));
+        builder.Logging.ClearProviders();
+        builder.Services.AddRaft(static raft => raft
+            .AddDictionary<string, string>("notes")
+            .ConfigureClients(static client => client with { Timeout = TimeSpan.FromMinutes(1) }));
+        var app = builder.Build();
+        app.MapRaft();
+        await app.StartAsync();
+        _environment["RAFT_URL"] = $"{app.Urls.First()}/raft";
+        return app;
+    }
+}
