@@ -51,7 +51,8 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
     public StoreUrl StoreOf(string? argument) => (argument, Variable(UrlVariable)) switch
     {
         ({ Length: > 0 }, _) => StoreUrl.Parse("the location", argument),
-        (null, { Length: > 0 } url) when !url.Equals("none", StringComparison.OrdinalIgnoreCase) => StoreUrl.Parse(UrlVariable, url),
+        (null, { Length: > 0 } url) when !url.Equals("none", StringComparison.OrdinalIgnoreCase) =>
+            StoreUrl.Parse(UrlVariable, url),
         _ => throw new UsageException($"name a folder or a URL, or set {UrlVariable}"),
     };
 
@@ -77,26 +78,19 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
     /// </summary>
     public static async Task<Stream> OpenSeekableAsync(string location, ParseResult parsed)
     {
-        if (Locate(location) is { IsLocal: true } local)
+        if (Locate(location) is not { IsLocal: true } local)
         {
-            return OpenFile(local.Path);
+            return await ReadAsync(location, (download, _) => CopyToTemporaryFileAsync(download, parsed));
         }
 
-        var copy = await CreateTemporaryAsync();
-        try
+        var file = OpenFile(local.Path);
+        if (file.CanSeek)
         {
-            return await ProgressBar.RunAsync(parsed, "downloading", report => ReadAsync(location, async (download, length) =>
-            {
-                await new ProgressStream(download, length, report).CopyToAsync(copy, BufferBytes);
-                copy.Position = 0;
-                return copy;
-            }));
+            return file;
         }
-        catch
-        {
-            await copy.DisposeAsync();
-            throw;
-        }
+
+        await using var pipe = file;
+        return await CopyToTemporaryFileAsync(pipe, parsed);
     }
 
     /// <summary>Creates a private file without a name, so that even a killed process leaves nothing behind.</summary>
@@ -134,6 +128,25 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
         T result = default!;
         await store.PutAsync(key, async output => result = await write(new ArchiveWriter(output)), CancellationToken.None);
         return result;
+    }
+
+    private static async Task<Stream> CopyToTemporaryFileAsync(Stream source, ParseResult parsed)
+    {
+        var copy = await CreateTemporaryAsync();
+        try
+        {
+            return await ProgressBar.RunAsync(parsed, "downloading", async report =>
+            {
+                await new ProgressStream(source, totalBytes: null, report).CopyToAsync(copy, BufferBytes);
+                copy.Position = 0;
+                return copy;
+            });
+        }
+        catch
+        {
+            await copy.DisposeAsync();
+            throw;
+        }
     }
 
     // A file's name may have a colon, as in a time of day.
