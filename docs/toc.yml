@@ -50,6 +50,8 @@
     href: operations/maintenance.md
   - name: Backup and restore
     href: operations/backup.md
+  - name: Restore to any moment
+    href: operations/archive.md
   - name: Tables, timers and messages
     href: operations/data.md
   - name: Troubleshooting
@@ -74,6 +76,8 @@
     href: internals/typed-layer.md
   - name: Recovery and integrity
     href: internals/recovery.md
+  - name: The log archive
+    href: internals/archive.md
   - name: Threading
     href: internals/threading.md
   - name: hashicorp/raft

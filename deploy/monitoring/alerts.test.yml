@@ -105,6 +105,18 @@ tests:
           - { labels: '{alertname="RaftBackupOverdue", job="old"}', value: 1 }
           - { labels: '{alertname="RaftBackupOverdue", job="never"}', value: 1 }
 
+  - name: One group's archive is behind, and another's only as a disconnected server sees it.
+    interval: 1m
+    input_series:
+      - { series: 'raft_archive_lag_seconds{group="behind", server="n1"}', values: '0+60x20' }
+      - { series: 'raft_archive_lag_seconds{group="current", server="n1"}', values: '0+60x20' }
+      - { series: 'raft_archive_lag_seconds{group="current", server="n2"}', values: '1x20' }
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="RaftArchiveBehind", group="behind"}', value: 1 }
+
   - name: One state machine is blocked, one is busy, and one is idle.
     interval: 30s
     input_series:

@@ -178,3 +178,12 @@ groups:
         annotations:
           summary: No server of {{ $labels.job }} has a backup that is newer than two backup intervals.
           description: See the backup health check and the log of the first group's leader (docs/operations/backup.md).
+
+      # A server that is cut off from the leader cannot know that the archive has advanced, so the lowest lag counts.
+      - alert: RaftArchiveBehind
+        expr: min by (cluster, namespace, job, group) (raft_archive_lag_seconds) > 60
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The loss of all servers would cost group {{ $labels.group }} {{ $value | humanizeDuration }} of writes.
+          description: The log archive is behind. 'raftctl status' gives the store's error (docs/operations/archive.md).
