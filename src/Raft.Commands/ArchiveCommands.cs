@@ -66,7 +66,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         {
             var query = QueryOf(
                 parsed, ("time", ParseTime(around.Name, parsed.GetValue(around))), ("timeline", parsed.GetValue(_timeline)),
-                ("within", $"{parsed.GetValue(within)}"), ("match", parsed.GetValue(match)), ("limit", $"{parsed.GetValue(limit)}"));
+                ("within", $"{parsed.GetValue(within)}"), ("match", parsed.GetValue(match)),
+                ("limit", $"{parsed.GetValue(limit)}"));
             return PrintAsync(parsed, HttpMethod.Get, $"/archive/log{query}", LinesOf);
         });
 
@@ -80,7 +81,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         WithTarget(new CliCommand("export", "Write the state of a moment as an ordinary backup, and change nothing")),
         async (parsed, file) =>
         {
-            var manifest = await BackupCommands.DownloadAsync(options, parsed, ExportPath(parsed), file, options.Backups.CodecOf(parsed));
+            var manifest = await BackupCommands.DownloadAsync(
+                options, parsed, ExportPath(parsed), file, options.Backups.CodecOf(parsed));
             return await BackupCommands.PrintAsync(options, parsed, manifest, $"{file}: written");
         });
 
@@ -129,7 +131,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
             if (parsed.GetValue(yes))
             {
                 return await PrintAsync(parsed, HttpMethod.Post, $"/archive/start-empty{QueryOf(parsed)}", static response =>
-                    response["started"]!.AsArray().Select(static group => $"{group}: started").DefaultIfEmpty("no group was waiting"));
+                    response["started"]!.AsArray().Select(static group => $"{group}: started")
+                        .DefaultIfEmpty("no group was waiting"));
             }
 
             await parsed.Error().WriteLineAsync(

@@ -6,7 +6,7 @@ using Raft.Settings;
 
 namespace Raft.Hosting;
 
-/// <summary>Connects a runtime's groups to the log archive: it runs their archivers, and creates the client that reads it.</summary>
+/// <summary>Connects a runtime's groups to the log archive: runs their archivers, and creates its client.</summary>
 internal sealed class ProcessArchive
 {
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(2);
@@ -83,7 +83,9 @@ internal sealed class ProcessArchive
     public Task StopAsync() => Task.WhenAll(_stops.Select(static stop => stop()));
 
     private static RaftSettings ReadSettings(RuntimeSettings settings, string group) => RaftSettings.Create(
-        settings.IsClientOnly ? ConfigurationFactory.ParseString("raft.server-id = replay").WithFallback(settings.Config) : settings.Config,
+        settings.IsClientOnly
+            ? ConfigurationFactory.ParseString("raft.server-id = replay").WithFallback(settings.Config)
+            : settings.Config,
         group);
 
     private void Start(LogArchiver archiver, ActorSystem system)

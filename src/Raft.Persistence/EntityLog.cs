@@ -104,7 +104,8 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
     string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command) => Decode(command, EntityCodec.DecodeCommand, out _) switch
     {
         AppendEvents append => "AppendEvents " + string.Join(
-            ", ", append.Writes.Select(static write => $"{write.Entity}[{write.After + 1}..{write.After + write.Events.Length}]")),
+            ", ",
+            append.Writes.Select(static write => $"{write.Entity}[{write.After + 1}..{write.After + write.Events.Length}]")),
         DeleteEvents delete => $"DeleteEvents {delete.Entity}[..{delete.To}]",
         SnapshotChange change => $"{change.GetType().Name} {change.Entity}",
         var other => other?.GetType().Name,

@@ -44,6 +44,7 @@ try
         ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
         ["orders", .. var options] => await OrdersCommand.RunAsync(options),
         ["orders-quota", .. var options] => await QuotaCommand.RunAsync(options),
+        ["orders-replay", .. var options] => await ReplayCommand.RunAsync(options),
         ["tpcc", .. var options] => await TpccCommand.RunAsync(options),
         ["deploy", .. var options] => await DeployCommand.RunAsync(options),
         ["registry-node", .. var settings] => await RegistryProcesses.RunNodeAsync(settings),
@@ -108,9 +109,10 @@ static int Usage()
           millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;
                     needs 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
           orders    payments on tables versus PostgreSQL with two standbys; memory, snapshot, check and restart; an SVG file
-                    [--orders N,N] [--sides raft,indexed,postgres,raft@EXECUTABLE] [--phases payments,snapshot,restart]
+                    [--orders N,N] [--sides raft,indexed,archived,postgres,raft@EXECUTABLE] [--phases payments,snapshot,restart]
                     [--clients N] [--warm-up S] [--turns N] [--seconds S] [--repeat N of the last two phases] [--output PATH]
           orders-quota  fills the tables' quota, and then deletes, takes a snapshot and a backup, and catches up [--memory 1GiB]
+          orders-replay  time and memory of replays, as the log archive doubles [--orders N] [--seconds S] [--turns N]
           tpcc      a mix derived from TPC-C versus PostgreSQL with two standbys; loading, a report and point reads; 7 minutes
                     [--warehouses N] [--sides raft,postgres,raft@EXECUTABLE] [--phases report,mix,reads] [--turns N]
                     [--seconds S] [--warm-up S] [--serial N requests whose results are compared]

@@ -171,7 +171,8 @@ internal static class ConfigurationCodec
         new(
             reader.Server(),
             reader.Text(),
-            (Suffrage)reader.Choice((byte)Suffrage.Nonvoter, AwaitsPromotion | HasMetadata | AwaitsRestore, "suffrage", out flags))
+            (Suffrage)reader.Choice(
+                (byte)Suffrage.Nonvoter, AwaitsPromotion | HasMetadata | AwaitsRestore, "suffrage", out flags))
         {
             AwaitsPromotion = (flags & AwaitsPromotion) != 0,
             Journal = reader.Journal(),

@@ -30,7 +30,8 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         {
             var erased = await client.EraseDeletedAsync(options, context.RequestAborted);
             var keptUntil = DateTimeOffset.UtcNow + archive?.FindRetention(erased);
-            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Erased = erased, ArchiveKeepsUntil = keptUntil });
+            await JsonResponse.WriteAsync(
+                context, StatusCodes.Status200OK, new { Erased = erased, ArchiveKeepsUntil = keptUntil });
         }
         catch (BackupException failure)
         {

@@ -14,6 +14,7 @@ internal sealed class SideCatalog(string hocon) : IDisposable
         records: RaftClient sends records to a typed state machine; dotnext-records: DotNext with the same JSON
         actors: actors that send to the node; json, hyperion: the same with records as commands
         group: one group of AddRaft; partitions: eight, with clients at their leaders; anywhere: eight, with any key
+        archived: group, with its log archived to a folder
         slow-group, slow-partitions: with 5 ms per fsync (needs cc)
         dotnext, kommander, kommander-partitions: other libraries
         """;
@@ -41,7 +42,7 @@ internal sealed class SideCatalog(string hocon) : IDisposable
             "records" => Client(Booking.TypedSettings),
             "actors" => Side.Ours(name, Servers, hocon, executable),
             "json" or "hyperion" => Side.Ours(name, Servers, $"{Booking.SettingsFor(kind)}\n{hocon}", executable),
-            "group" or "slow-group" => Hosted(0, ClientPlacement.PartitionLeaders),
+            "group" or "slow-group" or "archived" => Hosted(0, ClientPlacement.PartitionLeaders),
             "partitions" or "slow-partitions" => Hosted(Partitions, ClientPlacement.PartitionLeaders),
             "anywhere" => Hosted(Partitions, ClientPlacement.Anywhere),
             "dotnext" => Side.DotNext(Servers),
@@ -62,12 +63,15 @@ internal sealed class SideCatalog(string hocon) : IDisposable
         Side Hosted(int partitions, ClientPlacement placement)
         {
             var disk = kind.StartsWith("slow-", StringComparison.Ordinal) ? _slowDisk.Value : null;
-            return new(name, directory => new PartitionProcesses(directory, Servers, partitions, hocon, disk, executable))
+            return new(name, NewGroup)
             {
                 Placement = placement,
                 Partitions = Math.Max(1, partitions),
                 MinLatency = disk is null ? 0 : SlowSync.Milliseconds,
             };
+
+            PartitionProcesses NewGroup(string directory) =>
+                new(directory, Servers, partitions, hocon, disk, executable) { IsArchived = kind == "archived" };
         }
     }
 

@@ -31,8 +31,9 @@ internal sealed class OrdersCommand(CommandOptions options)
         {
             "raft" => new RaftShopProcesses(directory, executable),
             "indexed" => new RaftShopProcesses(directory, executable) { HasIndex = true },
+            "archived" => new RaftShopProcesses(directory, executable) { IsArchived = true },
             "postgres" => new PostgresShopProcesses(directory),
-            _ => throw new UsageException($"--sides {name}: use raft, indexed or postgres"),
+            _ => throw new UsageException($"--sides {name}: use raft, indexed, archived or postgres"),
         };
     }
 

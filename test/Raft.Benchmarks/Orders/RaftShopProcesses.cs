@@ -18,6 +18,11 @@ internal sealed class RaftShopProcesses(string directory, string executable) : S
 
     public bool HasIndex { get; init; }
 
+    /// <summary>Whether the servers archive their log to the folder <see cref="Store"/>.</summary>
+    public bool IsArchived { get; init; }
+
+    public string Store => Path.Combine(Root, "store");
+
     /// <summary>Additional environment variables, each as <c>NAME=VALUE</c>.</summary>
     public string[] Variables { get; init; } = [];
 
@@ -84,6 +89,7 @@ internal sealed class RaftShopProcesses(string directory, string executable) : S
         $"Raft:ServerId=n{index + 1}",
         $"Raft:Servers={string.Join(',', Ports.Select(static (port, i) => $"n{i + 1}@127.0.0.1:{port}"))}",
         $"Raft:Storage:Directory={DirectoryOf(index)}",
+        $"Raft:Backup:Url={(IsArchived ? Store : "none")}",
         "Raft:Hocon=akka.stdout-loglevel = OFF",
     ];
 

@@ -15,6 +15,9 @@ internal sealed class PartitionProcesses(
 {
     public string NodeCommand { get; init; } = "partition-node";
 
+    /// <summary>Whether the servers archive their log to a folder.</summary>
+    public bool IsArchived { get; init; }
+
     protected override string[] CommandOf(int index)
     {
         string[] command =
@@ -25,6 +28,7 @@ internal sealed class PartitionProcesses(
             $"Raft:ServerId=n{index + 1}",
             $"Raft:Servers={string.Join(',', Ports.Select(static (port, i) => $"n{i + 1}@127.0.0.1:{port}"))}",
             $"Raft:Storage:Directory={DirectoryOf(index)}",
+            $"Raft:Backup:Url={(IsArchived ? Path.Combine(Root, "store") : "none")}",
             $"Raft:Hocon=akka.stdout-loglevel = OFF\n{hocon}",
         ];
         return disk is null ? command : ["env", $"LD_PRELOAD={disk.Library}", .. command];

@@ -28,7 +28,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
 {
     public static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(12);
 
-    public int SupportedVersion { get; } = replica?.Server.SupportedVersion ?? 0;
+    public int SupportedVersion { get; } = replica?.Server.SupportedVersion ?? int.MaxValue;
 
     public TimedCommand? Next => State.DueAt is { } dueAt ? new TimedCommand(dueAt, new byte[1]) : null;
 

@@ -44,7 +44,8 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     /// <summary>Rolls a running group back to an index or a time, as after a wrong command.</summary>
     public static async Task RestoreMomentAsync(StepRun run)
     {
-        if (RecoveryActions.PickService(run, static one => one is { Archiving: not null } and not EntityService) is not { } picked)
+        if (RecoveryActions.PickService(run, static one => one is { Archiving: not null } and not EntityService)
+            is not { } picked)
         {
             return;
         }
@@ -57,7 +58,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
     }
 
-    /// <summary>Loses all disks at once, and restores the new cluster from the archive. It may lack only what the lag said.</summary>
+    /// <summary>Loses all disks at once, and restores the archive. The new cluster may lack only the lag.</summary>
     public static async Task LoseClusterAsync(StepRun run)
     {
         if (RecoveryActions.PickService(run, static one => one.Archiving is not null) is { } picked)
@@ -189,7 +190,8 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             Cluster.Coverage.Add("archive lag checked");
             if (claimed > restorable)
             {
-                Cluster.Report($"the archive's lag is too low; {server} claims {claimed} of {service.Name}, but {restorable} is stored");
+                Cluster.Report(
+                    $"the archive's lag is too low; {server} claims {claimed} of {service.Name}, but {restorable} is stored");
             }
         }
     }
@@ -205,18 +207,20 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             if (!periods.Exists(now =>
                 now.Timeline == earlier.Timeline && now.First.Timestamp <= from && now.Last.Index >= earlier.Last.Index))
             {
-                Cluster.Report($"the retention has deleted too much; {earlier.Timeline.Name} had {earlier.First} to {earlier.Last}");
+                Cluster.Report(
+                    $"the retention has deleted too much; {earlier.Timeline.Name} had {earlier.First} to {earlier.Last}");
             }
         }
 
         _periods = periods;
     }
 
-    /// <summary>Returns the time before which a server says that every write can be restored; null if it reports a problem.</summary>
+    /// <summary>Returns the time before which a server claims that every write is restorable; null if it has a problem.</summary>
     private TimeSpan? FindClaim(Process process, History history) =>
         process.Server.Observe() is { } node && History.Of(node) == history
         && process.Archiver?.Describe() is { Problem: null, Lag: { } lag } status
-        && Timeline.TryParse(status.Timeline ?? string.Empty) is { } timeline && history == new History(timeline.Group, timeline.Recoveries)
+        && Timeline.TryParse(status.Timeline ?? string.Empty) is { } timeline
+        && history == new History(timeline.Group, timeline.Recoveries)
             ? Cluster.Now - lag - Tolerance
             : null;
 
@@ -270,7 +274,8 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
         var periods = await ReaderOn(Cluster.Bucket.Truth).ListPeriodsAsync(default);
         if (periods.Find(one => sample.History.Has(one) && one.First.Index <= index && index <= one.Last.Index) is not { } period
-            || await TryExportAsync(new ArchiveTarget { Index = index, Timeline = period.Timeline.Name }, store) is not { } replayed)
+            || await TryExportAsync(new ArchiveTarget { Index = index, Timeline = period.Timeline.Name }, store)
+                is not { } replayed)
         {
             return null;
         }

@@ -4,7 +4,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
-/// <summary>An object store that fails, delays, loses responses, and stores an object long after it has reported a failure.</summary>
+/// <summary>An object store that fails, delays, loses responses, and stores objects long after reporting a failure.</summary>
 internal sealed class SimulatedBucket(SimulatedCluster cluster)
 {
     private readonly SortedDictionary<string, byte[]> _objects = new(StringComparer.Ordinal);
@@ -28,7 +28,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 
     public bool HasFolder(string folder) => _objects.Keys.Any(key => key.StartsWith($"{folder}/", StringComparison.Ordinal));
 
-    /// <summary>Returns a process's client. Once the process is dead its calls never return, but those on their way arrive.</summary>
+    /// <summary>Returns a process's client. A dead process's calls never return, but those on their way arrive.</summary>
     public IObjectStore Connect(Func<bool> isAlive) => new Connection(this, isAlive);
 
     /// <summary>Carries a call to the bucket, and its response back.</summary>
@@ -36,7 +36,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     {
         await StallIfDeadAsync();
         var faults = cluster.IsHealed || (_faults.OnlyWrites && !isWrite) ? new(0, TimeSpan.Zero, false) : _faults;
-        var delay = TimeSpan.FromMilliseconds(1) + _random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(10) + faults.MaxDelay);
+        var delay = TimeSpan.FromMilliseconds(1)
+            + _random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(10) + faults.MaxDelay);
         var fails = _random.Chance(faults.FailureRate);
         if (!fails || (isWrite && _random.Chance(0.4)))
         {

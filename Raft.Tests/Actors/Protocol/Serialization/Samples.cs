@@ -243,7 +243,10 @@ internal static class Samples
         ("RaftStatus/archive", new RaftStatus(
             "bank", new ServerId("n2"), RaftRole.Follower, 300, default, default, null, 0, 0, 0, 0, 0, 0, Servers, 0, null, [])
         {
-            Archive = new() { Lag = TimeSpan.FromSeconds(2), Problem = "slow", FromTimestamp = 5, ToTimestamp = 9, LastIndex = 7 },
+            Archive = new()
+            {
+                Lag = TimeSpan.FromSeconds(2), Problem = "slow", FromTimestamp = 5, ToTimestamp = 9, LastIndex = 7,
+            },
         }),
         ("ReadExport", new ReadExport(7, 65_536)),
         ("ExportChunk", new ExportChunk(131, 2, Bytes("chunk"), 0xFEDCBA98, IsLast: true) { StateMachine = "Bank" }),

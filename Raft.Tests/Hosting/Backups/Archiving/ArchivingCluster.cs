@@ -25,7 +25,8 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
 
     public string Folder => _directory["store"];
 
-    public Action<RaftBuilder> Groups { get; set; } = static raft => raft.AddGroup(Diary, static () => new Notebook(), Notebook.Types);
+    public Action<RaftBuilder> Groups { get; set; } =
+        static raft => raft.AddGroup(Diary, static () => new Notebook(), Notebook.Types);
 
     /// <summary>Further settings below <c>raft</c>.</summary>
     public string Settings { get; set; } = string.Empty;
@@ -142,7 +143,8 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     {
         var index = (await Runtime.GetClient(group).RequestAsync<Applied>(new ApplyBarrier())).Index;
         await WaitAsync(async () =>
-            (await StatusAsync(group)).Archive is { Problem: null, RestorableTo: not null } archive && archive.LastIndex >= index);
+            (await StatusAsync(group)).Archive is { Problem: null, RestorableTo: not null } archive
+            && archive.LastIndex >= index);
     }
 
     public async Task<List<string>> ReplayAsync(ArchiveTarget target, RaftRuntime? process = null)
@@ -169,7 +171,8 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     private RaftRuntime StartProcess(string role, string directory) => RaftRuntime.Start(raft =>
     {
         Groups(raft);
-        var servers = _ports.Select(static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
+        var servers = _ports.Select(
+            static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
         raft.ConfigureClients(static client => client with { Timeout = Store.WaitTimeout }).AddHocon($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
             {{(directory == "client" ? "akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }" : null)}}

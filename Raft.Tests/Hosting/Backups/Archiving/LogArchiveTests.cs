@@ -92,7 +92,7 @@ public sealed class LogArchiveTests
         await RequireRefusalAsync(cluster, "shelf", new Apply(new Shelf.Add("tea", 1)));
         await RequireRefusalAsync(cluster, "shelf", new ReadChanges(0, default));
         await RequireRefusalAsync(cluster, groups[^1], new Apply(EntityCodec.Encode(Replica.Append("early", 0, 1))));
-        foreach (var consistency in (ReadConsistency[])[ReadConsistency.Linearizable, ReadConsistency.Lease, ReadConsistency.Stale])
+        foreach (var consistency in new[] { ReadConsistency.Linearizable, ReadConsistency.Lease, ReadConsistency.Stale })
         {
             await RequireRefusalAsync(cluster, Diary, new Read(new ReadNotes(), consistency));
         }
@@ -211,7 +211,7 @@ public sealed class LogArchiveTests
         await cluster.RestartAsync(losesDisks: true);
         await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
         string[] needed =
-            [.. cluster.Objects("base"), .. cluster.Objects("log").Where(path => long.Parse(Path.GetFileName(path)[..19]) > start)];
+            [.. cluster.Objects("base"), .. cluster.Objects("log").Where(one => long.Parse(Path.GetFileName(one)[..19]) > start)];
         foreach (var path in needed)
         {
             var intact = await File.ReadAllBytesAsync(path);
@@ -270,7 +270,8 @@ public sealed class LogArchiveTests
     [Fact]
     public async Task Server_with_another_key_cannot_read_the_archive_and_does_not_continue_it()
     {
-        await using var cluster = new ArchivingCluster { Settings = $"backup.encryption-key = \"{new string('a', 64)}\"" }.Start();
+        await using var cluster =
+            new ArchivingCluster { Settings = $"backup.encryption-key = \"{new string('a', 64)}\"" }.Start();
         await cluster.WaitUntilArchivedAsync();
         var index = await cluster.WriteAsync("a");
         cluster.Settings = $"backup.encryption-key = \"{new string('b', 64)}\"";
@@ -379,8 +380,10 @@ public sealed class LogArchiveTests
         var mistake = Assert.Single(await archive.ListCommandsAsync("shelf", now, TimeSpan.FromMinutes(1), match: "REMOVED"));
 
         Assert.EndsWith("Clear State[tea]=removed", mistake.Text);
-        Assert.Contains("ada", Assert.Single(await archive.ListCommandsAsync(groups[1].Name, now, TimeSpan.FromHours(1), "Put")).Text);
-        Assert.Equal("AppendEvents cart[1..2]", (await archive.ListCommandsAsync(groups[2].Name, now, TimeSpan.FromHours(1)))[^1].Text);
+        Assert.Contains(
+            "ada", Assert.Single(await archive.ListCommandsAsync(groups[1].Name, now, TimeSpan.FromHours(1), "Put")).Text);
+        Assert.Equal(
+            "AppendEvents cart[1..2]", (await archive.ListCommandsAsync(groups[2].Name, now, TimeSpan.FromHours(1)))[^1].Text);
         using var backup = new MemoryStream();
         await archive.ExportAsync(backup, new ArchiveTarget { Index = mistake.Index - 1 }, new() { Groups = ["shelf"] });
         backup.Position = 0;
@@ -408,7 +411,8 @@ public sealed class LogArchiveTests
         var first = await server.Ask<Applied>(apply);
         await server.Ask<Applied>(apply);
 
-        var listed = await cluster.Runtime.Archive.ListCommandsAsync(null, new() { Time = DateTimeOffset.UtcNow }, TimeSpan.FromHours(1));
+        var listed = await cluster.Runtime.Archive.ListCommandsAsync(
+            null, new() { Time = DateTimeOffset.UtcNow }, TimeSpan.FromHours(1));
 
         Assert.Equal([false, true], listed.Select(one => one.Text.StartsWith($"(not applied: a retry of entry {first.Index})")));
         Assert.Equal(["once"], await cluster.ReplayAsync(ArchiveTarget.Latest));
@@ -427,7 +431,8 @@ public sealed class LogArchiveTests
         await cluster.RestartAsync(losesDisks: true);
 
         await cluster.WriteAsync("a");
-        Assert.Contains(reason, (await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest))).Message);
+        Assert.Contains(
+            reason, (await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest))).Message);
     }
 
     private static async Task RequireRefusalAsync(ArchivingCluster cluster, string group, IRaftRequest request)

@@ -36,7 +36,8 @@ public sealed class PeriodTests : IDisposable
             long[] bases = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => (long)random.Next(1, 40)).Distinct()];
             foreach (var index in bases)
             {
-                await folder.WriteBaseAsync(At(index), "machine", AsyncEnumerable.Empty<ReadOnlyMemory<byte>>(), Confirmed, default);
+                await folder.WriteBaseAsync(
+                    At(index), "machine", AsyncEnumerable.Empty<ReadOnlyMemory<byte>>(), Confirmed, default);
             }
 
             var periods = (await TimelineSurvey.RunAsync(folder, null, default)).Periods;
@@ -49,7 +50,8 @@ public sealed class PeriodTests : IDisposable
                 foreach (var start in period?.Bases.Where(one => one.Last.Index <= index) ?? [])
                 {
                     Assert.Equal(Range(start.Last.Index, index), await ReadAsync(period!, start, new() { Index = index }));
-                    Assert.Equal(Range(start.Last.Index, index), await ReadAsync(period!, start, new() { Time = At(index).Time }));
+                    Assert.Equal(
+                        Range(start.Last.Index, index), await ReadAsync(period!, start, new() { Time = At(index).Time }));
                 }
             }
         }

@@ -5,7 +5,7 @@ using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>Replays the archives of some groups to a target, one at a time, and writes the results as an ordinary backup.</summary>
+/// <summary>Replays some groups' archives to a target, one at a time, and writes the results as an ordinary backup.</summary>
 internal sealed class ArchiveExport(
     ArchiveWriter backup, ArchiveTarget target, IProgress<BackupProgress>? progress, TimeProvider time,
     CancellationToken cancellationToken)
@@ -86,7 +86,8 @@ internal sealed class ArchiveExport(
             {
                 var index = segment.Entries[0].Index;
                 first ??= index;
-                Report($"replaying entry {index} of {plan.Last.Index}", (double)(index - first) / (plan.Last.Index + 1 - first.Value));
+                var fraction = (double)(index - first.Value) / (plan.Last.Index + 1 - first.Value);
+                Report($"replaying entry {index} of {plan.Last.Index}", fraction);
                 await replay.ApplyAsync(segment.Entries, plan, []).ConfigureAwait(false);
             }
 

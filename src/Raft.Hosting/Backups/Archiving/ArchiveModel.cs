@@ -3,7 +3,7 @@ namespace Raft.Backups;
 /// <summary>The moment to which a log archive is replayed. By default it is the latest write that the archive has.</summary>
 public sealed record ArchiveTarget
 {
-    /// <summary>The latest write. In a running cluster, that includes every write that was acknowledged before the call.</summary>
+    /// <summary>The latest write. In a running cluster, that includes every write acknowledged before the call.</summary>
     public static ArchiveTarget Latest { get; } = new();
 
     /// <summary>Selects each group's last entry whose timestamp, from its leader's clock, is not later than this.</summary>

@@ -80,7 +80,8 @@ internal static class ArchiveNames
     public static long? TryParseNumber(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static string Encode(LogPosition last) => FormattableString.Invariant($"{last.Index:D19}-{last.Term}-{last.Timestamp}");
+    private static string Encode(LogPosition last) =>
+        FormattableString.Invariant($"{last.Index:D19}-{last.Term}-{last.Timestamp}");
 
     private static bool IsTime(long timestamp) => timestamp <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 

@@ -24,7 +24,8 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             return await step().ConfigureAwait(false);
         }
         catch (Exception failure)
-            when (failure is BackupException or ReplayException or IOException or InvalidDataException or MalformedMessageException
+            when (failure is BackupException or ReplayException or IOException or InvalidDataException
+                or MalformedMessageException
                 or UnauthorizedAccessException)
         {
             throw new BackupException(
@@ -45,7 +46,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         return [.. periods.OrderBy(static period => period.First.Timestamp)];
     }
 
-    /// <summary>Returns the group's configuration; the empty one if no server responds, for an archive needs no cluster.</summary>
+    /// <summary>Returns the group's configuration; empty if no server responds, for an archive needs no cluster.</summary>
     public async Task<Configuration> FindConfigurationAsync(CancellationToken cancellationToken) =>
         (await TryRequestAsync<ConfigurationInfo>(new GetConfiguration(), cancellationToken).ConfigureAwait(false))?.Configuration
         ?? Configuration.Empty;

@@ -117,7 +117,8 @@ internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarge
         finally
         {
             // The first failure has been thrown, and the reads behind it no longer matter.
-            await Task.WhenAll(reads.Select(static Task (one) => one.Read)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(reads.Select(static Task (one) => one.Read))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

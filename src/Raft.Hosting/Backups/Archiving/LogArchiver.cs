@@ -240,7 +240,8 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
         var timeline = Timeline.Create(log.Group, log.Term, Time.GetUtcNow(), group.Client.Environment.NewId());
         group.Log.Info("Began the timeline {Timeline} in the log archive of {Group}", timeline.Name, group.Name);
-        return Lead(new TimelineFolder(group.Store, group.Name, timeline), new(log.LastApplied, log.Term, 0), restorableFrom: null);
+        var begun = new TimelineFolder(group.Store, group.Name, timeline);
+        return Lead(begun, new(log.LastApplied, log.Term, 0), restorableFrom: null);
 
         Leadership Lead(TimelineFolder folder, LogPosition last, long? restorableFrom)
         {

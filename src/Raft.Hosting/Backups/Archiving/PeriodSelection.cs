@@ -105,6 +105,7 @@ internal static class PeriodSelection
         var before = periods.Select(static period => period.Last).Where(end => valueOf(end) < value).OrderBy(valueOf).TakeLast(1);
         var after = periods.Select(static period => period.First).Where(start => valueOf(start) > value).OrderBy(valueOf).Take(1);
         return new BackupException(
-            $"the archive does not cover {target}. The nearest that it can restore is {string.Join(", or ", before.Concat(after))}");
+            $"the archive does not cover {target}. The nearest that it can restore is "
+            + string.Join(", or ", before.Concat(after)));
     }
 }

@@ -80,7 +80,8 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     public Task WriteAsync(Segment segment, CancellationToken cancellationToken)
     {
         var key = KeyOf(ArchiveNames.OfSegment(segment.Entries[0].Index, LogPosition.Of(segment.Entries[^1])));
-        return store.PutAsync(key, output => SegmentFormat.WriteAsync(output, key, segment, cancellationToken), cancellationToken);
+        return store.PutAsync(
+            key, output => SegmentFormat.WriteAsync(output, key, segment, cancellationToken), cancellationToken);
     }
 
     public async Task<Segment> ReadAsync(StoredSegment stored, CancellationToken cancellationToken)

@@ -18,7 +18,8 @@ internal sealed record Period(TimelineFolder Folder, ImmutableArray<StoredBase> 
 internal sealed record TimelineSurvey(ImmutableArray<Period> Periods, long Segments, long BytesSinceBase)
 {
     /// <summary>Returns whether a segment continues a log that ends at an index. Segments of two leaders may overlap.</summary>
-    public static bool Continues(StoredSegment segment, long index) => segment.FirstIndex <= index + 1 && segment.Last.Index > index;
+    public static bool Continues(StoredSegment segment, long index) =>
+        segment.FirstIndex <= index + 1 && segment.Last.Index > index;
 
     /// <param name="folder">The timeline.</param>
     /// <param name="isUnusable">Returns whether a base is known to be damaged; null if none is.</param>

@@ -14,7 +14,7 @@ internal interface IObjectStore : IDisposable
     /// store it may or may not exist; after an exception of <paramref name="write"/>, which propagates, nothing has changed.
     /// </summary>
     /// <param name="key">The object's key.</param>
-    /// <param name="write">Writes the content, of any length, to a stream that is not seekable. It is called at most once.</param>
+    /// <param name="write">Writes the content, of any length, to a stream that cannot seek. It is called at most once.</param>
     /// <param name="cancellationToken">Cancels the write.</param>
     Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken);
 

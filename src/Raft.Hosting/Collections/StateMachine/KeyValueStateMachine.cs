@@ -108,7 +108,9 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     {
         if (KeyValueTransaction.IsTransaction(command.Span))
         {
-            return KeyValueTransaction.TryDecode(command, out var changes, out _) ? string.Join(", ", changes.Select(Text)) : null;
+            return KeyValueTransaction.TryDecode(command, out var changes, out _)
+                ? string.Join(", ", changes.Select(Text))
+                : null;
         }
 
         return KeyValueCommandCodec.TryDecode(command, out var single, out _) ? Text(single) : null;
