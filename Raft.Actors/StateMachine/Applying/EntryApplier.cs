@@ -60,13 +60,15 @@ internal sealed class EntryApplier(
             state.MeasureUsage();
             var commands = _batch.Count;
             CompleteBatch(committed, lastIndex, ref nextReply);
+
+            // Before the hash, because a state on disk shows only what it has committed.
+            state.ScheduleCommit();
             if (lastIndex == committed.Expected?.Index && replayHashes.TryVerify(committed.Expected))
             {
                 state.ReportApplied(lastIndex, committed.Expected.Term);
             }
 
             replayHashes.RecordIfStopIsOverdue(committed);
-            state.ScheduleCommit();
             replica.Metrics.RecordApplied(elapsed, commands);
             replica.Busy.Commands.Record(elapsed, commands, replica.Clock.HighResMonotonicClock);
 
