@@ -166,7 +166,7 @@ public sealed class BackupScheduleTests : IDisposable
     [Theory]
     [InlineData(true, 1)]
     [InlineData(false, 2)]
-    public async Task Backups_of_an_unknown_key_make_only_a_new_cluster_wait(bool isNew, int expected)
+    public async Task Backups_of_an_unknown_key_are_kept_and_make_only_a_new_cluster_wait(bool isNew, int expected)
     {
         var ports = HostGroup.FreePorts(1);
         var first = await WriteFirstBackupAsync(ports, $"encryption-key = \"{ObjectCodecTests.OldKey}\"");
@@ -178,6 +178,7 @@ public sealed class BackupScheduleTests : IDisposable
 
         await using var runtime = Start(ports, 0, $"encryption-key = [\"{ObjectCodecTests.NewKey}\"]");
         await WaitAsync(() => Task.FromResult(Archives().Length + Directory.GetFiles(Backups, "*.waiting").Length == 2));
+        await WaitAsync(async () => isNew || await FindProblemAsync(runtime) is null);
 
         Assert.Equal(expected, Archives().Length);
     }

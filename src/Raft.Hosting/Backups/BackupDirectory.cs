@@ -82,7 +82,9 @@ internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<st
             return;
         }
 
-        var oldestKept = files.Where(MayBeValid).Take(keep).Last();
+        // Older backups that cannot be read, as after a change of the key, may be intact, so they expire only in their turn.
+        var counted = files.Where(file => MayBeValid(file) || (IsUndecided(file) && file.Time < newest.Time));
+        var oldestKept = counted.Take(keep).Last();
 
         // A long dispute between replicas must not rotate the last backup from before it away. While a backup cannot be read,
         // it may be that one.
