@@ -3,6 +3,7 @@ using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
+using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
@@ -302,6 +303,25 @@ public sealed class LogArchiveTests
 
         Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
         Assert.Equal(["a"], await cluster.ReplayAsync(new ArchiveTarget { Index = failure!.Index }));
+    }
+
+    [Fact]
+    public async Task States_on_disk_are_replayed_through_a_consistency_check_that_directly_follows_a_write()
+    {
+        await using var cluster = new ArchivingCluster();
+        cluster.Groups = static raft => raft.AddGroup(Diary, static () => new VisitsExample.Visits()).AddPersistence();
+        var groups = cluster.Start().Runtime.Backups.Groups;
+        await Task.WhenAll(groups.Select(group => cluster.WaitUntilArchivedAsync(group.Name)));
+        await cluster.Client.ApplyAsync("/home");
+        await RaftPersistence.Get(cluster.Runtime).Groups.For("cart").ApplyAsync<EventsAppended>(Replica.Append("cart", 0, 2));
+        await Task.WhenAll(groups.Select(static group => group.Client.VerifyReplicasAsync()));
+        await cluster.Client.ApplyAsync("/home");
+        await cluster.RestartAsync(losesDisks: true);
+
+        var restored = await cluster.RestoreAsync(ArchiveTarget.Latest);
+
+        Assert.Equal(2, restored.Groups[1].Parts[0].Events);
+        Assert.Equal(2L, (await cluster.Client.ReadAsync("/home")).Result);
     }
 
     [Fact]
