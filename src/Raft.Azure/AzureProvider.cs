@@ -22,7 +22,8 @@ internal sealed class AzureProvider : IBucketProvider
             "the container does not exist; create it, or correct the URL",
         RequestFailedException { Status: 401 or 403 } denied =>
             $"access is denied ({denied.ErrorCode}); check the credentials, their permissions and the clock",
-        RequestFailedException { Status: > 0 } refused => $"{refused.ErrorCode}: {refused.Message.Split('\n')[0].Trim()}",
+        RequestFailedException { Status: > 0 } refused =>
+            $"{refused.ErrorCode ?? $"status {refused.Status}"}: {refused.Message.Split('\n')[0].Trim()}",
         AuthenticationFailedException =>
             $"no credentials were accepted; set {ConnectionVariable}, or give the process an identity "
             + $"({failure.Message.Split('\n')[0].Trim()})",
