@@ -54,14 +54,14 @@ internal sealed class AzureContainerClient(BlobContainerClient container) : IBuc
         }
     }
 
-    public async Task<(IEnumerable<StoredObject> Objects, string? Next)> ListAsync(
+    public async Task<(IEnumerable<ListedObject> Objects, string? Next)> ListAsync(
         string prefix, string? page, CancellationToken cancellationToken)
     {
         var listing = container.GetBlobsByHierarchyAsync(BlobTraits.None, BlobStates.None, "/", prefix, cancellationToken);
         var first = await listing.AsPages(page).FirstAsync(cancellationToken).ConfigureAwait(false);
         var objects = first.Values.Select(static one => one.IsPrefix
-            ? new StoredObject(one.Prefix, 0, IsFolder: true)
-            : new StoredObject(one.Blob.Name, one.Blob.Properties.ContentLength ?? 0, IsFolder: false));
+            ? new ListedObject(one.Prefix, 0, IsFolder: true)
+            : new ListedObject(one.Blob.Name, one.Blob.Properties.ContentLength ?? 0, IsFolder: false));
         return (objects, string.IsNullOrEmpty(first.ContinuationToken) ? null : first.ContinuationToken);
     }
 

@@ -67,7 +67,7 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket, bool 
         }
     }
 
-    public async Task<(IEnumerable<StoredObject> Objects, string? Next)> ListAsync(
+    public async Task<(IEnumerable<ListedObject> Objects, string? Next)> ListAsync(
         string prefix, string? page, CancellationToken cancellationToken)
     {
         var request = new ListObjectsV2Request
@@ -85,8 +85,8 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket, bool 
             throw new IOException("the response is not a complete S3 listing; check the endpoint");
         }
 
-        var objects = (response.S3Objects ?? []).Select(static one => new StoredObject(one.Key, one.Size ?? 0, IsFolder: false));
-        var folders = (response.CommonPrefixes ?? []).Select(static name => new StoredObject(name, 0, IsFolder: true));
+        var objects = (response.S3Objects ?? []).Select(static one => new ListedObject(one.Key, one.Size ?? 0, IsFolder: false));
+        var folders = (response.CommonPrefixes ?? []).Select(static name => new ListedObject(name, 0, IsFolder: true));
         return (objects.Concat(folders), response.IsTruncated == true ? response.NextContinuationToken : null);
     }
 

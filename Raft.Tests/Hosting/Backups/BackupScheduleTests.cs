@@ -320,7 +320,7 @@ public sealed class BackupScheduleTests : IDisposable
         public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
             key == Unreadable ? throw new IOException("the connection was reset") : _inner.OpenAsync(key, cancellationToken);
 
-        public Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken)
+        public Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken)
         {
             ListedAt = Stopwatch.GetTimestamp();
             return _inner.ListAsync(folder, cancellationToken);

@@ -78,20 +78,20 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
             return new MemoryStream(bytes ?? throw new FileNotFoundException(key));
         }
 
-        public async Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken)
+        public async Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken)
         {
-            ImmutableArray<StoredObject> listed = [];
+            ImmutableArray<ListedObject> listed = [];
             var prefix = $"{folder}/";
             await CallAsync(() => listed = [.. List().Distinct()], isWrite: false, cancellationToken);
             return listed;
 
-            IEnumerable<StoredObject> List() =>
+            IEnumerable<ListedObject> List() =>
                 from one in bucket._objects
                 where one.Key.StartsWith(prefix, StringComparison.Ordinal)
                 let end = one.Key.IndexOf('/', prefix.Length)
                 select end < 0
-                    ? new StoredObject(one.Key[prefix.Length..], one.Value.Length, IsFolder: false)
-                    : new StoredObject(one.Key[prefix.Length..end], 0, IsFolder: true);
+                    ? new ListedObject(one.Key[prefix.Length..], one.Value.Length, IsFolder: false)
+                    : new ListedObject(one.Key[prefix.Length..end], 0, IsFolder: true);
         }
 
         public Task DeleteAsync(string key, CancellationToken cancellationToken) =>

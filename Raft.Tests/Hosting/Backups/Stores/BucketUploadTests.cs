@@ -98,7 +98,7 @@ public sealed class BucketUploadTests
 
         public Task<Stream?> GetAsync(string path, CancellationToken cancellationToken) => throw new NotSupportedException();
 
-        public Task<(IEnumerable<StoredObject> Objects, string? Next)> ListAsync(
+        public Task<(IEnumerable<ListedObject> Objects, string? Next)> ListAsync(
             string prefix, string? page, CancellationToken cancellationToken) => throw new NotSupportedException();
 
         public Task DeleteAsync(string path, CancellationToken cancellationToken) => throw new NotSupportedException();

@@ -143,8 +143,8 @@ internal static class StoreContract
     {
         var expected = model.Where(one => one.Key.StartsWith(folder, StringComparison.Ordinal))
             .Select(one => one.Key[folder.Length..].Split('/') is [var name, _, ..]
-                ? new StoredObject(name, 0, IsFolder: true)
-                : new StoredObject(one.Key[folder.Length..], one.Value.Length, IsFolder: false))
+                ? new ListedObject(name, 0, IsFolder: true)
+                : new ListedObject(one.Key[folder.Length..], one.Value.Length, IsFolder: false))
             .Distinct()
             .OrderBy(static one => one.Name, StringComparer.Ordinal);
 
@@ -152,6 +152,6 @@ internal static class StoreContract
 
         Assert.Equal(expected.Select(Comparable), listed.Select(Comparable));
 
-        StoredObject Comparable(StoredObject one) => store is EncodedStore ? one with { Bytes = 0 } : one;
+        ListedObject Comparable(ListedObject one) => store is EncodedStore ? one with { Bytes = 0 } : one;
     }
 }

@@ -64,10 +64,10 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
         }
     }
 
-    public async Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken)
     {
         var prefix = folder.Length == 0 ? _prefix : $"{PathOf(folder)}/";
-        var found = new List<StoredObject>();
+        var found = new List<ListedObject>();
         var pages = new HashSet<string>();
         string? page = null;
         do

@@ -11,7 +11,7 @@ internal sealed class EncodedStore(IObjectStore inner, ObjectCodec codec) : IObj
     public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
         codec.Decode(await inner.OpenAsync(key, cancellationToken).ConfigureAwait(false));
 
-    public Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken) =>
+    public Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken) =>
         inner.ListAsync(folder, cancellationToken);
 
     public Task DeleteAsync(string key, CancellationToken cancellationToken) => inner.DeleteAsync(key, cancellationToken);

@@ -73,7 +73,7 @@ internal sealed class FolderStore(string root) : IObjectStore
             cancellationToken);
     }
 
-    public Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken)
+    public Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken)
     {
         var path = folder.Length == 0 ? root : PathOf(folder);
         return RunAsync(() => ObjectKeys.ToListing(ListEntries(path).SelectMany(Describe)), cancellationToken);
@@ -92,7 +92,7 @@ internal sealed class FolderStore(string root) : IObjectStore
     private static bool IsMissing(Exception failure) => failure is FileNotFoundException or DirectoryNotFoundException;
 
     // A crash may leave a folder without objects, and a bucket would not show such a one.
-    private static IEnumerable<StoredObject> Describe(FileSystemInfo entry)
+    private static IEnumerable<ListedObject> Describe(FileSystemInfo entry)
     {
         try
         {

@@ -39,7 +39,7 @@ internal interface IBucketClient : IDisposable
     Task<Stream?> GetAsync(string path, CancellationToken cancellationToken);
 
     /// <summary>Lists one page of what is directly below a prefix, by full path, and returns the next page's token.</summary>
-    Task<(IEnumerable<StoredObject> Objects, string? Next)> ListAsync(
+    Task<(IEnumerable<ListedObject> Objects, string? Next)> ListAsync(
         string prefix, string? page, CancellationToken cancellationToken);
 
     /// <summary>Deletes an object if it exists.</summary>

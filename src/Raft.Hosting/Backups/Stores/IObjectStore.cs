@@ -26,7 +26,7 @@ internal interface IObjectStore : IDisposable
     /// <summary>Lists the objects and folders directly in a folder, in ordinal order. A missing folder is empty.</summary>
     /// <param name="folder">The folder's key, without a final <c>/</c>; empty for the top.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
-    Task<ImmutableArray<StoredObject>> ListAsync(string folder, CancellationToken cancellationToken);
+    Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken);
 
     /// <summary>Deletes an object if it exists. A folder disappears with its last object.</summary>
     Task DeleteAsync(string key, CancellationToken cancellationToken);
@@ -36,4 +36,4 @@ internal interface IObjectStore : IDisposable
 /// <param name="Name">The last name of its key.</param>
 /// <param name="Bytes">The stored size; 0 for a folder.</param>
 /// <param name="IsFolder">Whether it is a folder.</param>
-internal readonly record struct StoredObject(string Name, long Bytes, bool IsFolder);
+internal readonly record struct ListedObject(string Name, long Bytes, bool IsFolder);

@@ -18,7 +18,7 @@ internal static class ObjectKeys
         : throw new ArgumentException($"'{key}' is not a valid key of an object.", nameof(key));
 
     /// <summary>Sorts a listing, and omits what no key could name.</summary>
-    public static ImmutableArray<StoredObject> ToListing(IEnumerable<StoredObject> objects) =>
+    public static ImmutableArray<ListedObject> ToListing(IEnumerable<ListedObject> objects) =>
     [
         .. objects.Where(static one => IsValidName(one.Name))
             .Distinct()
