@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
+using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Commands;
 using Raft.Tests.Hosting.Backups.Stores;
