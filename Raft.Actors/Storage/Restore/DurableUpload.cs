@@ -82,9 +82,19 @@ internal sealed class DurableUpload(IFileSystem fileSystem, string path, BlockDi
 
     public IStateMachineSnapshot TakeSnapshot() => new View(this, Length, Checksum);
 
-    /// <summary>Reads the whole file, and throws unless it has exactly the received bytes.</summary>
-    /// <exception cref="RestoreObstacleException">The upload is lost.</exception>
-    public void Verify() => _ = Read(Length, Checksum).Count();
+    /// <summary>Reads the whole file, and returns why it lacks the received bytes; null if it has them.</summary>
+    public string? FindLoss()
+    {
+        try
+        {
+            _ = Read(Length, Checksum).Count();
+            return null;
+        }
+        catch (RestoreObstacleException lost)
+        {
+            return lost.Message;
+        }
+    }
 
     public void Dispose()
     {

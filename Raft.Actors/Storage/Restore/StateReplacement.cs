@@ -180,7 +180,11 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
             DiscardPrepared();
         }
 
-        RequireUpload();
+        if (FindLoss() is { } loss)
+        {
+            throw new StateDamagedException(loss);
+        }
+
         Install(begin);
         _completedId = _id;
         _completed = new SnapshotRestored(entry.Index, entry.Term, Bytes);
@@ -284,18 +288,8 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         _touchedAt = reader.Index();
     }
 
-    // Damaged bytes could make the state machine throw, which would blame the entry instead of this replica.
-    private void RequireUpload()
-    {
-        try
-        {
-            (_upload as DurableUpload)?.Verify();
-        }
-        catch (RestoreObstacleException lost)
-        {
-            throw new StateDamagedException(lost.Message);
-        }
-    }
+    // Damaged bytes can make the state machine throw before their checksum is known, which would blame the backup.
+    private string? FindLoss() => (_upload as DurableUpload)?.FindLoss();
 
     private void Install(Func<IStateMachineRestore> begin)
     {
@@ -375,7 +369,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         if (TryStep(begin, step) is { } problem)
         {
             DiscardPrepared();
-            _refusal = new RestoreRefused(problem, RaftOutcome.NotDone);
+            _refusal = new RestoreRefused(FindLoss() ?? problem, RaftOutcome.NotDone);
         }
     }
 

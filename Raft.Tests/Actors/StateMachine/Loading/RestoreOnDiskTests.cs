@@ -15,7 +15,11 @@ namespace Raft.Tests.Actors.StateMachine.Loading;
 /// </summary>
 public sealed class RestoreOnDiskTests(ITestOutputHelper output) : IntegrityTest(output)
 {
-    private static readonly byte[] Content = ContentOf("""["/restored",7]""", """["/other",8]""");
+    private const int ChunkBytes = 50_000;
+
+    // It takes many chunks, and several steps to prepare.
+    private static readonly byte[] Content = ContentOf(
+        [.. Enumerable.Range(0, 250).Select(static page => $"[\"{page}{new string('x', 10_000)}\",1]"), """["/restored",7]"""]);
 
     private volatile Func<ServerId, IStateMachine> _createMachine = static _ => new Visits();
 
@@ -24,12 +28,12 @@ public sealed class RestoreOnDiskTests(ITestOutputHelper output) : IntegrityTest
     {
         TrailingEntries = 0;
         var (leader, _, _) = await StartWithOldStateAsync();
-        var id = await UploadAsync(leader, Content, end: 20);
+        var id = await UploadAsync(leader, Content, end: Content.Length / 2);
         await CheckpointAllAsync();
 
         await Deploy(0, isGraceful: false, [.. Servers.Select(static server => server.Id)]);
         leader = await Leader();
-        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(id, 20, Content.AsMemory(20)));
+        Assert.Equal(id, await UploadAsync(leader, Content));
         await CompleteAsync(leader, id);
 
         await AwaitVisitsAsync(old: 0, restored: 7);
@@ -44,17 +48,39 @@ public sealed class RestoreOnDiskTests(ITestOutputHelper output) : IntegrityTest
         var (leader, follower, _) = await StartWithOldStateAsync();
         await StopAsync(follower);
         var id = await UploadAsync(leader, Content);
+        var uploadedAt = (await StatusOf(leader)).LastLogIndex;
         await Eventually(async () =>
         {
             await VisitAsync(leader, "/meanwhile");
             await Ask<SnapshotTaken>(leader, new TakeSnapshot());
-            Assert.True((await StatusOf(leader)).FirstLogIndex > id + 1);
+            Assert.True((await StatusOf(leader)).FirstLogIndex > uploadedAt);
         });
 
         follower = StartServer(follower.Settings);
 
         Assert.IsType<RestorePrepared>(await PrepareAsync(follower, id));
         await CompleteAsync(leader, id);
+        await AwaitVisitsAsync(old: 0, restored: 7);
+    }
+
+    [Fact]
+    public async Task Upload_in_a_snapshot_survives_the_move_of_the_state_to_disk()
+    {
+        TrailingEntries = 0;
+        _createMachine = static _ => new OneVisitInMemory();
+        var (leader, _, _) = await StartWithOldStateAsync();
+        var id = await UploadAsync(leader, Content);
+        await CheckpointAllAsync();
+        _createMachine = static _ => new Visits();
+
+        for (var restarts = 0; restarts < 2; restarts++)
+        {
+            await Deploy(0, isGraceful: false, [.. Servers.Select(static server => server.Id)]);
+            await AwaitVisitsAsync(old: 1, restored: 0);
+            await CheckpointAllAsync();
+        }
+
+        await CompleteAsync(await Leader(), id);
         await AwaitVisitsAsync(old: 0, restored: 7);
     }
 
@@ -169,7 +195,12 @@ public sealed class RestoreOnDiskTests(ITestOutputHelper output) : IntegrityTest
     private async Task<long> UploadAsync(TestServer leader, byte[] content, int? end = null)
     {
         var begun = await Ask<RestoreBegun>(leader, new BeginRestore(content.Length, Crc32C.Of(content)));
-        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, 0, content.AsMemory(0, end ?? content.Length)));
+        var offset = begun.Offset;
+        foreach (var chunk in content[(int)offset..(end ?? content.Length)].Chunk(ChunkBytes))
+        {
+            offset = (await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, offset, chunk))).Offset;
+        }
+
         return begun.RestoreId;
     }
 
@@ -208,6 +239,18 @@ public sealed class RestoreOnDiskTests(ITestOutputHelper output) : IntegrityTest
             }
         }
     });
+
+    private sealed class OneVisitInMemory : IStateMachine
+    {
+        public object? Apply(in Command command) => null;
+
+        public object? Query(object query) => query is "/old" ? 1L : 0L;
+
+        public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(static stream => stream.Write("""["/old",1]"""u8));
+
+        public IStateMachineRestore BeginRestore() =>
+            StreamRestore.Of(static stream => stream.Seek(0, SeekOrigin.End), static _ => { });
+    }
 
     private sealed class VisitsIn(string fixedDirectory) : IDurableStateMachine
     {
