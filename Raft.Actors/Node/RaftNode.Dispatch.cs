@@ -107,7 +107,7 @@ internal sealed partial class RaftNode
                 _followerReads.OnRequestLost();
                 break;
             case ReadAppliedLog read:
-                _archive.OnRead(read);
+                _archive.OnRead(read, _leader?.UnconfirmedFor ?? TimeSpan.Zero);
                 break;
             case RecoveryDiscovered discovered:
                 OnRecoveryDiscovered(discovered);

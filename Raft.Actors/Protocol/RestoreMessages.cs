@@ -64,7 +64,8 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
 /// Lets a group that <see cref="Configuration.IsAwaitingRestore"/> serve. The response is the leader's
 /// <see cref="ConfigurationInfo"/>. Repeat the request until that is committed, and no longer waits.
 /// </summary>
-internal sealed record OpenGroup : IRaftRequest
+/// <param name="Group">The group that is meant. A retry may reach its successor, which must go on waiting.</param>
+internal sealed record OpenGroup(GroupIdentity Group) : IRaftRequest
 {
     /// <summary>The reason with which a group refuses requests until then.</summary>
     public const string Reason =

@@ -223,7 +223,8 @@ public sealed class ArchiveTests(ITestOutputHelper output)
         var group = new HostGroup(output, options => options with
         {
             Configuration = options.Configuration + """
-                raft.groups { kv {}, locks {} }
+                raft.groups.kv {}
+                raft.groups.locks {}
                 raft.backup.interval = 20s
                 host.lock-groups = [locks]
 

@@ -25,6 +25,9 @@ internal sealed record AppliedLog(GroupIdentity Group, long Term, long BaseIndex
     /// <summary>Whether the server leads, and has applied everything that earlier leaders have committed.</summary>
     public bool IsLeader { get; init; }
 
+    /// <summary>For how long another leader may have acknowledged writes that this one does not know of.</summary>
+    public TimeSpan Staleness { get; init; }
+
     /// <summary>The address of the leader, if that is another server; otherwise null.</summary>
     public string? LeaderAddress { get; init; }
 

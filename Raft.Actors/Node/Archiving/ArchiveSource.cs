@@ -26,7 +26,7 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
     public long? RetainAfter =>
         state.Settings.IsLogArchived && state.Disk.Shortage is null ? Math.Max(_retainAfter, state.Log.BaseIndex) : null;
 
-    public void OnRead(ReadAppliedLog request)
+    public void OnRead(ReadAppliedLog request, TimeSpan staleness)
     {
         _retainAfter = request.RetainAfter ?? _retainAfter;
         var log = state.Log.View;
@@ -34,6 +34,7 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
         var applied = new AppliedLog(state.Identity.Group, state.Term, log.BaseIndex, machine.LastApplied)
         {
             IsLeader = isLeader && log.TermAt(machine.LastApplied) == state.Term,
+            Staleness = staleness,
             LeaderAddress = isLeader ? null : state.LeaderAddress,
             IsAwaitingRestore = state.Configuration.IsAwaitingRestore,
             PreviousTerm = request.After is { } previous ? log.TermAt(previous) : null,

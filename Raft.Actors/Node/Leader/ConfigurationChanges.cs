@@ -82,9 +82,10 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>Ends the wait for a restore, unless another change is in the way. The client then repeats its request.</summary>
-    public void OnOpenGroup()
+    public void OnOpenGroup(OpenGroup request)
     {
-        if (state.Configuration.IsAwaitingRestore && !leadershipTransfer.IsInProgress && BlockedReason is null)
+        var isMeant = request.Group == state.Configuration.Identity;
+        if (isMeant && state.Configuration.IsAwaitingRestore && !leadershipTransfer.IsInProgress && BlockedReason is null)
         {
             Append(state.Configuration.Opened());
         }

@@ -254,8 +254,8 @@ internal sealed partial class LeaderRole
             case MembershipRequest change:
                 Changes.OnRequest(change);
                 break;
-            case OpenGroup:
-                Changes.OnOpenGroup();
+            case OpenGroup open:
+                Changes.OnOpenGroup(open);
                 break;
             case TransferLeadership transfer:
                 TransferInitiator.OnTransferRequest(transfer);

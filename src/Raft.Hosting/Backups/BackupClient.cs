@@ -331,7 +331,11 @@ public sealed class BackupClient
                 var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
                 if (configuration.IsAwaitingRestore)
                 {
-                    plan = plan with { EndAsync = () => target.OpenAsync(run.Options.RetryTimeout, run.CancellationToken) };
+                    plan = plan with
+                    {
+                        EndAsync = () =>
+                            target.OpenAsync(configuration.Identity, run.Options.RetryTimeout, run.CancellationToken),
+                    };
                 }
 
                 var isForeign = configuration.Identity.ToString() != group.Identity;

@@ -57,15 +57,21 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
     }
 
     /// <summary>Lets the group serve if it is waiting for a restore, and returns whether it was.</summary>
-    /// <exception cref="RaftRequestException">No leader has committed that in time.</exception>
-    public async Task<bool> OpenAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    /// <exception cref="RaftRequestException">No leader has committed that in time, or the group was replaced.</exception>
+    public async Task<bool> OpenAsync(GroupIdentity identity, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var time = Client.Environment.Time;
         var startedAt = time.GetTimestamp();
         for (var wasWaiting = false; time.GetElapsedTime(startedAt) < timeout; wasWaiting = true)
         {
-            if (await Client.RequestAsync<ConfigurationInfo>(new OpenGroup(), timeout, cancellationToken).ConfigureAwait(false)
-                is { IsCommitted: true, Configuration.IsAwaitingRestore: false })
+            var info = await Client.RequestAsync<ConfigurationInfo>(new OpenGroup(identity), timeout, cancellationToken)
+                .ConfigureAwait(false);
+            if (info.Configuration.Identity != identity)
+            {
+                throw new RaftRequestException(new ConfigurationRefused("a new group has replaced it meanwhile; begin again"));
+            }
+
+            if (info is { IsCommitted: true, Configuration.IsAwaitingRestore: false })
             {
                 return wasWaiting;
             }

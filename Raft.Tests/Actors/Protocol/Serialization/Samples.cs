@@ -238,7 +238,7 @@ internal static class Samples
         ("SnapshotRestored", new SnapshotRestored(129, 5, 65_541)),
         ("RestoreRefused", new RestoreRefused("another is under way", RaftOutcome.NotDone) { IsBusy = true }),
         ("OpenExport", new OpenExport(7, new GroupIdentity(9), new LeaderVerified(3, 131), Bytes("slots"))),
-        ("OpenGroup", new OpenGroup()),
+        ("OpenGroup", new OpenGroup(Group)),
         ("ConfigurationInfo/waiting", new ConfigurationInfo(1, new(Servers.Servers) { IsAwaitingRestore = true }, true)),
         ("RaftStatus/archive", new RaftStatus(
             "bank", new ServerId("n2"), RaftRole.Follower, 300, default, default, null, 0, 0, 0, 0, 0, 0, Servers, 0, null, [])

@@ -123,7 +123,8 @@ public sealed class ArchiveClient
         {
             try
             {
-                if (await group.OpenAsync(group.Client.Settings.Timeout, cancellationToken).ConfigureAwait(false))
+                var identity = (await group.GetConfigurationAsync(cancellationToken).ConfigureAwait(false)).Identity;
+                if (await group.OpenAsync(identity, group.Client.Settings.Timeout, cancellationToken).ConfigureAwait(false))
                 {
                     opened.Add(group.Name);
                 }

@@ -196,7 +196,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
             if (timelines.All(folder => folder.Timeline.Group == log.Group))
             {
-                await group.Backup.OpenAsync(RequestTimeout, stopping).ConfigureAwait(false);
+                await group.Backup.OpenAsync(log.Group, RequestTimeout, stopping).ConfigureAwait(false);
                 return TimeSpan.Zero;
             }
 
@@ -306,7 +306,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
 
         var coverage = leading.Maintenance.Coverage;
-        Observe(leading, coverage, (log.LastApplied, readAt));
+        Observe(leading, coverage, new AppliedMark(log.LastApplied, readAt, log.Staleness));
         if (leading.LastIndex < log.LastApplied)
         {
             return TimeSpan.Zero;
@@ -321,7 +321,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     /// Updates the status after a successful step. The lag counts from the last time at which the server had applied no more than
     /// a base and the segments now reach. That needs no wall clock, which may differ from the earlier leaders'.
     /// </summary>
-    private void Observe(Leadership leading, TimelineCoverage coverage, (long Index, long At) applied)
+    private void Observe(Leadership leading, TimelineCoverage coverage, AppliedMark applied)
     {
         if (_observed.Failure is not null)
         {
@@ -342,7 +342,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         if (leading.LastIndex >= goal.Index)
         {
             completeAt = goal.At;
-            status = status with { Lag = TimeSpan.Zero };
+            status = status with { Lag = goal.Staleness };
             leading.Goal = goal == applied ? null : applied;
             _isLagKnown = true;
         }
@@ -371,6 +371,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     /// <summary>The status, with the lag that it had at a timestamp, and the reason why the last step has failed.</summary>
     private sealed record Observation(ArchiveStatus Status, long At, string? Failure = null);
 
+    /// <summary>An index that the server had applied at a timestamp, with its <see cref="AppliedLog.Staleness"/>.</summary>
+    private sealed record AppliedMark(long Index, long At, TimeSpan Staleness);
+
     /// <summary>The timeline that this server writes in one term.</summary>
     private sealed record Leadership(long Term, TimelineFolder Folder, TimelineMaintenance Maintenance)
     {
@@ -380,7 +383,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
         public long WrittenAt { get; set; }
 
-        /// <summary>While the segments are behind, an index that the server had applied, and the timestamp of that.</summary>
-        public (long Index, long At)? Goal { get; set; }
+        /// <summary>While the segments are behind, the mark that they must reach next.</summary>
+        public AppliedMark? Goal { get; set; }
     }
 }
