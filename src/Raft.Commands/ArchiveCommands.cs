@@ -186,6 +186,11 @@ internal sealed class ArchiveCommands(ServerOptions options)
     {
         using var servers = new FailoverHttpClient(options.UrlsOf(parsed), ListTimeout);
         var response = await servers.SendJsonAsync(method, path, CancellationToken.None);
+        if (response["error"] is { } error)
+        {
+            throw new HttpRequestException(error.ToString());
+        }
+
         await parsed.Output().WriteLineAsync(
             parsed.GetValue(options.AsJson) ? response.ToString() : string.Join(Environment.NewLine, linesOf(response)));
         return ExitCode.Success;

@@ -290,7 +290,7 @@ internal static class BackupCommands
             if (reader.Kind == RecordKind.Progress)
             {
                 var progress = ArchiveFormat.Read<BackupProgress>(reader.Payload);
-                report(new(reader.Bytes, progress.Fraction, $"backing up ({progress.Activity})"));
+                report(new(reader.Bytes, progress.Fraction, $"writing a backup ({progress.Activity})"));
             }
 
             isWriting = true;

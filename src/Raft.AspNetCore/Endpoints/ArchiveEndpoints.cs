@@ -90,7 +90,7 @@ internal static class ArchiveEndpoints
         var within = TimeSpan.FromSeconds(Math.Min(NumberOf(target, "within") ?? DefaultWithinSeconds, int.MaxValue));
         var limit = (int)Math.Min(NumberOf(target, "limit") ?? DefaultLimit, int.MaxValue);
         var commands = await archive.ListCommandsAsync(
-            target.Parameter("groups"), MomentOf(target), within, target.Parameter("match"), limit, context.RequestAborted);
+            TextOf(target, "groups"), MomentOf(target), within, TextOf(target, "match"), limit, context.RequestAborted);
         await JsonResponse.WriteAsync(
             context, StatusCodes.Status200OK, new { Commands = commands, IsAtLimit = commands.Count == limit });
     }
@@ -113,19 +113,22 @@ internal static class ArchiveEndpoints
         await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Started = started });
     }
 
-    private static string[] GroupsOf(RequestTarget target) => target.Parameter("groups")?.Split(',') ?? [];
+    private static string? TextOf(RequestTarget target, string name) =>
+        target.Parameter(name) is { } encoded ? Uri.UnescapeDataString(encoded) : null;
+
+    private static string[] GroupsOf(RequestTarget target) => TextOf(target, "groups")?.Split(',') ?? [];
 
     private static ArchiveTarget MomentOf(RequestTarget target)
     {
-        var moment = new ArchiveTarget { Index = NumberOf(target, "index"), Timeline = target.Parameter("timeline") };
-        return target.Parameter("time") is { } text
+        var moment = new ArchiveTarget { Index = NumberOf(target, "index"), Timeline = TextOf(target, "timeline") };
+        return TextOf(target, "time") is { } text
             ? moment with { Time = TryParseTime(text) ?? throw Refused("time", "a time such as 2027-01-03T13:37:00Z") }
             : moment;
     }
 
     private static long? NumberOf(RequestTarget target, string name)
     {
-        if (target.Parameter(name) is not { } text)
+        if (TextOf(target, name) is not { } text)
         {
             return null;
         }

@@ -61,7 +61,8 @@ internal static class ClusterEndpoints
             .Select(static server => new ServerHealth(server.System, server.Settings.Group))
             .ToList();
         var checks = cluster.State == ClusterHealth.Healthy ? AllLocalChecks : ChecksWithoutNode;
-        cluster = cluster with { FailedCheck = await FindFailedCheckAsync(local, checks, context.RequestAborted) };
+        var failedCheck = await FindFailedCheckAsync(local, checks, cluster.Verdict, context.RequestAborted);
+        cluster = cluster with { FailedCheck = failedCheck };
         var self = servers[0].Settings.ServerId;
         context.Response.Headers.CacheControl = "no-store";
         await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
@@ -77,9 +78,9 @@ internal static class ClusterEndpoints
         });
     }
 
-    /// <summary>Describes the first reason for which <c>/health</c> fails on this server; null if there is none.</summary>
+    /// <summary>Describes the first reason for which <c>/health</c> fails here, beyond the verdict's; null if there is none.</summary>
     private static async Task<string?> FindFailedCheckAsync(
-        List<ServerHealth> groups, HealthCheckKind[] checks, CancellationToken aborted)
+        List<ServerHealth> groups, HealthCheckKind[] checks, string verdict, CancellationToken aborted)
     {
         var problems = await Task.WhenAll(checks.SelectMany(_ => groups, DescribeAsync));
         return problems.OfType<string>().FirstOrDefault()
@@ -87,6 +88,7 @@ internal static class ClusterEndpoints
 
         async Task<string?> DescribeAsync(HealthCheckKind check, ServerHealth health) =>
             await health.FindProblemAsync(check, StatusTimeout, aborted) is { } problem
+            && !verdict.Contains(problem, StringComparison.Ordinal)
                 ? $"But in {health.Group}, {problem.TrimEnd('.')}."
                 : null;
     }

@@ -87,7 +87,7 @@ public sealed class ArchiveClient
 
     /// <summary>Lists a group's commands around a time, oldest first, to find the moment before a mistake.</summary>
     /// <param name="group">The group's name; null if only one is archived.</param>
-    /// <param name="around">A target with a <see cref="ArchiveTarget.Time"/>, which the archive must cover.</param>
+    /// <param name="around">A target with a <see cref="ArchiveTarget.Time"/>. The listing stays within one period.</param>
     /// <param name="within">How far before and after that time to list, at most 30 days.</param>
     /// <param name="match">A text that a command's description must contain, in any case; null for all commands.</param>
     /// <param name="limit">The maximum number of commands, at most <see cref="MaxCommands"/>; 100 by default.</param>

@@ -17,6 +17,9 @@ public sealed record ArchiveTarget
     /// this cluster's own to those of its predecessors.
     /// </summary>
     public string? Timeline { get; init; }
+
+    /// <summary>How far from <see cref="Time"/> a period may be if none covers it. Only a listing of commands sets it.</summary>
+    internal TimeSpan Tolerance { get; init; }
 }
 
 /// <summary>A range of a group's log in which the archive can restore every index and every time.</summary>

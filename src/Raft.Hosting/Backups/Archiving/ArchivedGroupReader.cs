@@ -25,8 +25,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         }
         catch (Exception failure)
             when (failure is BackupException or ReplayException or IOException or InvalidDataException
-                or MalformedMessageException
-                or UnauthorizedAccessException)
+                or MalformedMessageException or UnauthorizedAccessException)
         {
             throw new BackupException(
                 $"failed to read the log archive of group '{group.Name}': {failure.Message.TrimEnd('.')}. Nothing was changed",
@@ -60,9 +59,13 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         var ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
         var isArchived = ends.Exists(
             end => end.Timeline.Group == own && !ArchivedLog.Includes(target, end.Last with { Index = end.Last.Index + 1 }));
-        if (configuration is { IsEmpty: false, IsAwaitingRestore: false } && !isArchived
-            && await TryFlushAsync(cancellationToken).ConfigureAwait(false))
+        if (configuration is { IsEmpty: false, IsAwaitingRestore: false } && !isArchived)
         {
+            if (await FlushAsync(cancellationToken).ConfigureAwait(false) is { } problem && target == ArchiveTarget.Latest)
+            {
+                throw new BackupException($"it lacks the running group's latest writes, so choose a time or an index: {problem}");
+            }
+
             ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
         }
 
@@ -137,28 +140,32 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         return ends;
     }
 
-    /// <summary>Appends an empty entry, and waits a while until it is archived. Returns false without a leader.</summary>
-    private async Task<bool> TryFlushAsync(CancellationToken cancellationToken)
+    /// <summary>Appends an empty entry, and waits a while until it is archived.</summary>
+    /// <returns>Why it was not. Null if it was, or if the group has no leader that archives, and may be lost.</returns>
+    private async Task<string?> FlushAsync(CancellationToken cancellationToken)
     {
         if (await TryRequestAsync<Applied>(new ApplyBarrier(), cancellationToken).ConfigureAwait(false) is not { } barrier)
         {
-            return false;
+            return null;
         }
 
         var startedAt = group.Time.GetTimestamp();
-        while (group.Time.GetElapsedTime(startedAt) < group.Settings.MaxLag)
+        while (true)
         {
             var status = await TryRequestAsync<RaftStatus>(new GetStatus(), cancellationToken).ConfigureAwait(false);
-            if (status?.Archive is not { Lag: not null } archive
-                || (archive.LastIndex >= barrier.Index && archive.Lag <= group.Time.GetElapsedTime(startedAt)))
+            var waited = group.Time.GetElapsedTime(startedAt);
+            if (status?.Archive is not { Lag: not null } archive || (archive.LastIndex >= barrier.Index && archive.Lag <= waited))
             {
-                break;
+                return null;
+            }
+
+            if (waited > group.Settings.MaxLag)
+            {
+                return archive.Problem ?? "the store is too slow";
             }
 
             await Task.Delay(PollInterval, group.Time, cancellationToken).ConfigureAwait(false);
         }
-
-        return true;
     }
 
     private async Task<T?> TryRequestAsync<T>(IRaftRequest request, CancellationToken cancellationToken)

@@ -22,7 +22,7 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
     public async Task<IReadOnlyList<ArchivedCommand>> RunAsync(
         ArchiveTarget around, TimeSpan within, CancellationToken cancellationToken)
     {
-        var period = await reader.SelectAsync(around, cancellationToken).ConfigureAwait(false);
+        var period = await reader.SelectAsync(around with { Tolerance = within }, cancellationToken).ConfigureAwait(false);
         var from = around.Time!.Value - within;
         var (replay, _, log, plan) = await reader.LoadAsync(
             period, new() { Time = from.AddMilliseconds(-1) }, new() { Time = around.Time + within }, _text.ObserveBlock,

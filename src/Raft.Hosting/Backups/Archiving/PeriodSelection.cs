@@ -19,7 +19,7 @@ internal static class PeriodSelection
 
         if (target.Time is { } time)
         {
-            return SelectByTime(periods, own, time);
+            return SelectByTime(periods, own, time, target.Tolerance);
         }
 
         periods = OfNewestGroup(periods, own);
@@ -57,16 +57,19 @@ internal static class PeriodSelection
     private static Period Newest(IEnumerable<Period> periods) =>
         periods.MaxBy(static period => (period.Timeline.Recoveries, period.Last.Timestamp, period.Last.Index))!;
 
-    private static Period SelectByTime(List<Period> periods, GroupIdentity own, DateTimeOffset time)
+    private static Period SelectByTime(List<Period> periods, GroupIdentity own, DateTimeOffset time, TimeSpan tolerance)
     {
         var timestamp = time.ToUnixTimeMilliseconds();
-        var covering = periods.FindAll(period => period.First.Timestamp <= timestamp && timestamp <= period.Last.Timestamp);
-        if (covering.Count == 0)
+        var distance = periods.Min(DistanceOf);
+        if (distance > tolerance.TotalMilliseconds)
         {
             throw OutOfRange(ArchiveNames.Format(time), periods, static position => position.Timestamp, timestamp);
         }
 
-        return Newest(OfNewestGroup(covering, own));
+        return Newest(OfNewestGroup(periods.FindAll(period => DistanceOf(period) == distance), own));
+
+        long DistanceOf(Period period) =>
+            Math.Max(0, Math.Max(period.First.Timestamp - timestamp, timestamp - period.Last.Timestamp));
     }
 
     private static Period SelectByIndex(List<Period> periods, long index) =>

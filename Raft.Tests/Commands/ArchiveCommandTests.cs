@@ -1,0 +1,123 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Commands;
+using Raft.Hosting;
+using Raft.Tests.Hosting;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Commands;
+
+/// <summary>Follows docs/operations/archive.md with <c>raftctl</c>, against an application in this process.</summary>
+[Trait("Category", LongTest.Category)]
+public sealed class ArchiveCommandTests : IDisposable
+{
+    // Each of these characters means something in a URL.
+    private const string Item = "tea & milk+50%";
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly Dictionary<string, string> _environment = [];
+
+    [Fact]
+    public async Task Deleted_row_is_found_by_its_time_and_put_back_without_losing_later_writes()
+    {
+        await using var app = await StartAsync();
+        var shelf = await WaitUntilArchivingAsync(app);
+        await shelf.ApplyAsync(new Shelf.Add(Item, 3));
+        await shelf.ApplyAsync(new Shelf.Clear(Item));
+        await shelf.ApplyAsync(new Shelf.Add("later", 1));
+        var around = $"{DateTimeOffset.UtcNow.ToOffset(TimeSpan.FromHours(5.5)):yyyy-MM-dd'T'HH:mm:ss.fffzzz}";
+
+        var line = await RunAsync("archive", "log", "--around", around, "--match", $"{Item}]=removed");
+        var mistake = long.Parse(Assert.Single(line.Split('\n', StringSplitOptions.RemoveEmptyEntries)).Split(' ')[1]);
+        await RunAsync("archive", "export", _directory["before"], "--index", $"{mistake - 1}");
+        await File.WriteAllTextAsync(_directory["rows"], await RunAsync("table", "export", "--backup", _directory["before"]));
+        await RunAsync("table", "import", _directory["rows"]);
+
+        Assert.Equal(3, await shelf.ReadAsync(new Shelf.Count(Item)));
+        Assert.Equal(1, await shelf.ReadAsync(new Shelf.Count("later")));
+
+        await RefuseAsync("--yes", "archive", "restore", "--time", around);
+        Assert.Equal(3, await shelf.ReadAsync(new Shelf.Count(Item)));
+        await RunAsync("archive", "restore", "--time", around, "--yes");
+        Assert.Equal(0, await shelf.ReadAsync(new Shelf.Count(Item)));
+        await RunAsync("archive", "verify");
+        var beforeItsStart = $"{DateTime.UtcNow.AddHours(-1):O}";
+        Assert.Contains("later", await RunAsync("archive", "log", "--around", beforeItsStart, "--within", "7200"));
+        await RefuseAsync("does not cover", "archive", "log", "--around", beforeItsStart, "--json");
+        await RefuseAsync("does not cover", "archive", "export", _directory["early"], "--time", "2020-01-01T00:00Z");
+        Assert.False(File.Exists(_directory["early"]));
+    }
+
+    [Fact]
+    public async Task New_cluster_starts_empty_only_when_confirmed_and_lists_its_predecessor()
+    {
+        await using (var lost = await StartAsync())
+        {
+            await WaitUntilArchivingAsync(lost);
+            await lost.StopAsync();
+        }
+
+        Directory.Delete(_directory["data"], recursive: true);
+        await using var app = await StartAsync();
+        await Poll.UntilPassedAsync(async () =>
+            Assert.Contains("archive start-empty", (await HostCommands.RunAsync(_environment, "status")).Output));
+
+        Assert.Contains("of another cluster", await RunAsync("archive", "list"));
+        await RefuseAsync("--yes", "archive", "start-empty");
+        Assert.Equal("shelf: started\n", await RunAsync("archive", "start-empty", "--yes"));
+        Assert.Equal("no group was waiting\n", await RunAsync("archive", "start-empty", "--yes"));
+    }
+
+    [Theory]
+    [InlineData("restore")]
+    [InlineData("restore", "--latest", "--index", "5")]
+    [InlineData("restore", "--time", "2027-01-03T13:37:00")]
+    [InlineData("log", "--around", "13:37")]
+    public Task Target_that_is_missing_or_ambiguous_is_a_usage_error(params string[] arguments) =>
+        HostCommands.AssertUsageErrorAsync(["archive", .. arguments]);
+
+    public void Dispose() => _directory.Dispose();
+
+    private async Task<RaftClient> WaitUntilArchivingAsync(WebApplication app)
+    {
+        await Poll.UntilPassedAsync(async () =>
+            Assert.Contains("shelf: from", (await HostCommands.RunAsync(_environment, "archive", "list")).Output));
+        return app.Services.GetRequiredService<RaftClient>();
+    }
+
+    private async Task<string> RunAsync(params string[] arguments)
+    {
+        var (code, output, error) = await HostCommands.RunAsync(_environment, arguments);
+        Assert.True(code == ExitCode.Success, error);
+        return output;
+    }
+
+    private async Task RefuseAsync(string reason, params string[] arguments)
+    {
+        var (code, _, error) = await HostCommands.RunAsync(_environment, arguments);
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains(reason, error);
+    }
+
+    private async Task<WebApplication> StartAsync()
+    {
+        var builder = WebApplication.CreateBuilder(["--environment=Development", "--urls=http://127.0.0.1:0"]);
+        builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
+        {
+            ["Raft:ServerId"] = "n1",
+            ["Raft:Servers"] = $"n1@127.0.0.1:{HostGroup.FreePorts(1)[0]}",
+            ["Raft:Storage:Directory"] = _directory["data"],
+            ["Raft:Backup:Url"] = _directory["store"],
+        });
+        builder.Logging.ClearProviders();
+        builder.Services.AddRaft(static raft => raft.AddGroup("shelf", static () => new Shelf()));
+        var app = builder.Build();
+        app.MapRaft();
+        await app.StartAsync();
+        _environment["RAFT_URL"] = $"{app.Urls.First()}/raft";
+        return app;
+    }
+}
