@@ -78,7 +78,7 @@ internal static class ClusterEndpoints
         });
     }
 
-    /// <summary>Describes the first reason for which <c>/health</c> fails here, beyond the verdict's; null if there is none.</summary>
+    /// <summary>Describes why <c>/health</c> fails on this server, unless the verdict does; otherwise null.</summary>
     private static async Task<string?> FindFailedCheckAsync(
         List<ServerHealth> groups, HealthCheckKind[] checks, string verdict, CancellationToken aborted)
     {

@@ -109,6 +109,7 @@ public sealed class MetricNamesTests
         server.RecordCommandFailure("Order");
         server.RecordOutboxFailure("Mail");
         server.Effects = new EffectStatus();
+        server.DescribeArchive = static () => new ArchiveStatus { Lag = TimeSpan.Zero };
         return server;
     }
 
