@@ -106,7 +106,7 @@ internal sealed partial class RaftNode
                 _forwarder.OnConnectionReset();
                 _followerReads.OnRequestLost();
                 break;
-            case ReadAppliedLog read:
+            case ReadAppliedEntries read:
                 _archive.OnRead(read, _leader?.UnconfirmedFor ?? TimeSpan.Zero);
                 break;
             case RecoveryDiscovered discovered:

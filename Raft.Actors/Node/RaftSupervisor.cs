@@ -200,7 +200,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case SurvivorDiscovered or RecoveryDiscovered:
                 _node?.Forward(message);
                 break;
-            case ReadAppliedLog when _node is not null && _health.HasRecovered && !_isStopping:
+            case ReadAppliedEntries when _node is not null && _health.HasRecovered && !_isStopping:
                 _node.Forward(message);
                 break;
             case ReloadSettings reload when !_isStopping:
@@ -222,7 +222,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case IRaftRequest request when _node is not null && _health.HasRecovered:
                 ForwardToNode(request);
                 break;
-            case IRaftRequest or ReadAppliedLog:
+            case IRaftRequest or ReadAppliedEntries:
                 Sender.Tell(NotDoneFailure(), Self);
                 break;
             default:

@@ -3,9 +3,9 @@ using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.Archiving;
 
-/// <summary>From this process's archiver to its server. The response is <see cref="AppliedLog"/>, or a failure.</summary>
+/// <summary>From this process's archiver to its server. The response is <see cref="AppliedEntries"/>, or a failure.</summary>
 /// <param name="RetainAfter">The entries after this index should not be compacted yet; null to leave that as it is.</param>
-internal sealed record ReadAppliedLog(long? RetainAfter) : IDeadLetterSuppression, INoSerializationVerificationNeeded
+internal sealed record ReadAppliedEntries(long? RetainAfter) : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     /// <summary>The index after which entries are wanted; null for none.</summary>
     public long? After { get; init; }
@@ -19,7 +19,7 @@ internal sealed record ReadAppliedLog(long? RetainAfter) : IDeadLetterSuppressio
 /// <param name="Term">The server's term.</param>
 /// <param name="BaseIndex">The index up to which the log is compacted.</param>
 /// <param name="LastApplied">The index of the last applied entry.</param>
-internal sealed record AppliedLog(GroupIdentity Group, long Term, long BaseIndex, long LastApplied)
+internal sealed record AppliedEntries(GroupIdentity Group, long Term, long BaseIndex, long LastApplied)
     : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     /// <summary>Whether the server leads, and has applied everything that earlier leaders have committed.</summary>
@@ -34,7 +34,7 @@ internal sealed record AppliedLog(GroupIdentity Group, long Term, long BaseIndex
     /// <inheritdoc cref="Configuration.IsAwaitingRestore"/>
     public bool IsAwaitingRestore { get; init; }
 
-    /// <summary>The term of the entry at <see cref="ReadAppliedLog.After"/>; null if the log does not know it.</summary>
+    /// <summary>The term of the entry at <see cref="ReadAppliedEntries.After"/>; null if the log does not know it.</summary>
     public long? PreviousTerm { get; init; }
 
     /// <summary>The applied entries after that index. They are missing if they are compacted or unreadable.</summary>

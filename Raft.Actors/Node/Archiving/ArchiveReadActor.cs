@@ -4,7 +4,7 @@ using Raft.Settings;
 namespace Raft.Actors.Node.Archiving;
 
 /// <summary>The entries that an archiver has asked for, and the response that lacks only them.</summary>
-internal sealed record ArchiveRead(LogView Log, long After, int MaxBytes, AppliedLog Response, IActorRef Archiver);
+internal sealed record ArchiveRead(LogView Log, long After, int MaxBytes, AppliedEntries Response, IActorRef Archiver);
 
 /// <summary>Collects the entries of one <see cref="ArchiveRead"/>, from the journal if they were evicted, and stops.</summary>
 internal sealed class ArchiveReadActor(RaftSettings settings, ArchiveRead read) : UntypedActor

@@ -26,12 +26,12 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
     public long? RetainAfter =>
         state.Settings.IsLogArchived && state.Disk.Shortage is null ? Math.Max(_retainAfter, state.Log.BaseIndex) : null;
 
-    public void OnRead(ReadAppliedLog request, TimeSpan staleness)
+    public void OnRead(ReadAppliedEntries request, TimeSpan staleness)
     {
         _retainAfter = request.RetainAfter ?? _retainAfter;
         var log = state.Log.View;
         var isLeader = state.Role == RaftRole.Leader;
-        var applied = new AppliedLog(state.Identity.Group, state.Term, log.BaseIndex, machine.LastApplied)
+        var applied = new AppliedEntries(state.Identity.Group, state.Term, log.BaseIndex, machine.LastApplied)
         {
             IsLeader = isLeader && log.TermAt(machine.LastApplied) == state.Term,
             Staleness = staleness,

@@ -29,7 +29,7 @@ public sealed class PeriodTests : IDisposable
             for (var count = random.Next(3, 14); count > 0; count--)
             {
                 var entries = Enumerable.Range(random.Next(1, 35), random.Next(1, 8)).Select(static index => EntryAt(index));
-                await folder.WriteAsync(new Segment(PreviousTerm: 2, [.. entries], []), default);
+                await folder.WriteAsync(new ArchiveSegment(PreviousTerm: 2, [.. entries], []), default);
                 stored.UnionWith(entries.Select(static entry => entry.Index));
             }
 
@@ -67,9 +67,9 @@ public sealed class PeriodTests : IDisposable
     {
         using var store = new FolderStore(_directory["store"]);
         var folder = new TimelineFolder(store, "group", Timeline.Create(Own, 2, DateTimeOffset.UnixEpoch, 0));
-        await folder.WriteAsync(new Segment(2, [.. Enumerable.Range(2, 4).Select(static index => EntryAt(index))], []), default);
+        await folder.WriteAsync(new ArchiveSegment(2, [.. Enumerable.Range(2, 4).Select(static index => EntryAt(index))], []), default);
         var second = Enumerable.Range(secondStart, 4).Select(index => EntryAt(index, clockOffset));
-        await folder.WriteAsync(new Segment(previousTerm, [.. second], []), default);
+        await folder.WriteAsync(new ArchiveSegment(previousTerm, [.. second], []), default);
         var period = new Period(folder, [new StoredBase(At(1), 0)], At(7));
 
         var refused = await Assert.ThrowsAsync<InvalidDataException>(() => ReadAsync(period, period.Bases[0], new()));

@@ -53,7 +53,7 @@ internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarge
 
     /// <summary>Enumerates the entries after the base, up to the target, each once.</summary>
     /// <exception cref="InvalidDataException">A segment is missing, damaged or foreign.</exception>
-    public async IAsyncEnumerable<Segment> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ArchiveSegment> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var previous = start;
         await foreach (var segment in ReadSegmentsAsync(cancellationToken).ConfigureAwait(false))
@@ -95,9 +95,9 @@ internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarge
         return agreeing?.Hash is { } hash && index > start.Index ? plan with { Expected = new(index, 0, hash) } : plan;
     }
 
-    private async IAsyncEnumerable<Segment> ReadSegmentsAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ArchiveSegment> ReadSegmentsAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var reads = new Queue<(Task<Segment> Read, long Bytes)>();
+        var reads = new Queue<(Task<ArchiveSegment> Read, long Bytes)>();
         try
         {
             await foreach (var stored in ListChainAsync(cancellationToken).ConfigureAwait(false))

@@ -141,13 +141,13 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     }
 
     /// <summary>Asks the server for its log, and returns null if it is down. The readiness check reports that.</summary>
-    private async Task<AppliedLog?> ReadAsync(long? after, int maxBytes, CancellationToken stopping)
+    private async Task<AppliedEntries?> ReadAsync(long? after, int maxBytes, CancellationToken stopping)
     {
         // The archive's last entry stays in the log too, because the next leader compares the two.
-        var request = new ReadAppliedLog(_observed.Status.LastIndex - 1) { After = after, MaxBytes = maxBytes };
+        var request = new ReadAppliedEntries(_observed.Status.LastIndex - 1) { After = after, MaxBytes = maxBytes };
         try
         {
-            return await server.AskRemoteAsync(request, RequestTimeout, stopping).ConfigureAwait(false) as AppliedLog;
+            return await server.AskRemoteAsync(request, RequestTimeout, stopping).ConfigureAwait(false) as AppliedEntries;
         }
         catch (AskTimeoutException)
         {
@@ -155,7 +155,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
     }
 
-    private async Task<TimeSpan> FollowAsync(AppliedLog log, CancellationToken stopping)
+    private async Task<TimeSpan> FollowAsync(AppliedEntries log, CancellationToken stopping)
     {
         if (log.LeaderAddress is not { } leader)
         {
@@ -186,7 +186,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     }
 
     /// <summary>Lets a new group serve, unless the store has the archive of an earlier group of its name.</summary>
-    private async Task<TimeSpan> OpenUnlessSuccessorAsync(AppliedLog log, CancellationToken stopping)
+    private async Task<TimeSpan> OpenUnlessSuccessorAsync(AppliedEntries log, CancellationToken stopping)
     {
         const string Waits = "the group is new, and refuses requests";
         const string StartEmpty = "'raftctl archive start-empty' (docs/operations/archive.md)";
@@ -219,7 +219,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     }
 
     /// <summary>Continues the newest timeline whose last entry is in this leader's log, or else begins one.</summary>
-    private async Task<Leadership> TakeOverAsync(AppliedLog log, CancellationToken stopping)
+    private async Task<Leadership> TakeOverAsync(AppliedEntries log, CancellationToken stopping)
     {
         var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
 
@@ -283,12 +283,12 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
     }
 
-    private async Task<TimeSpan> ContinueAsync(Leadership leading, AppliedLog log, long readAt, CancellationToken stopping)
+    private async Task<TimeSpan> ContinueAsync(Leadership leading, AppliedEntries log, long readAt, CancellationToken stopping)
     {
         if (log.Entries is [var first, ..])
         {
             var skips = log.Skips.RemoveAll(skip => skip.At < first.Index);
-            await leading.Folder.WriteAsync(new Segment(log.PreviousTerm!.Value, log.Entries, skips), stopping)
+            await leading.Folder.WriteAsync(new ArchiveSegment(log.PreviousTerm!.Value, log.Entries, skips), stopping)
                 .ConfigureAwait(false);
             leading.LastIndex = log.Entries[^1].Index;
             leading.LastTimestamp = log.Entries[^1].Timestamp;
@@ -371,7 +371,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     /// <summary>The status, with the lag that it had at a timestamp, and the reason why the last step has failed.</summary>
     private sealed record Observation(ArchiveStatus Status, long At, string? Failure = null);
 
-    /// <summary>An index that the server had applied at a timestamp, with its <see cref="AppliedLog.Staleness"/>.</summary>
+    /// <summary>An index that the server had applied at a timestamp, with its <see cref="AppliedEntries.Staleness"/>.</summary>
     private sealed record AppliedMark(long Index, long At, TimeSpan Staleness);
 
     /// <summary>The timeline that this server writes in one term.</summary>

@@ -8,7 +8,7 @@ namespace Raft.Backups.Archiving;
 /// <param name="PreviousTerm">The term of the entry before the first, which links the segment to its predecessor.</param>
 /// <param name="Entries">At least one entry.</param>
 /// <param name="Skips">The skips that were committed when it was written. A skip follows its target, perhaps by hours.</param>
-internal sealed record Segment(long PreviousTerm, ImmutableArray<LogEntry> Entries, ImmutableArray<SkippedEntry> Skips);
+internal sealed record ArchiveSegment(long PreviousTerm, ImmutableArray<LogEntry> Entries, ImmutableArray<SkippedEntry> Skips);
 
 /// <summary>The format of a segment: its length, a version, its key, its content and a CRC-32C.</summary>
 internal static class SegmentFormat
@@ -19,7 +19,7 @@ internal static class SegmentFormat
     // One entry may exceed a segment's usual size, but no entry can be replicated that is nearly this large.
     private const int MaxBytes = 512 * 1024 * 1024;
 
-    public static async Task WriteAsync(Stream output, string key, Segment segment, CancellationToken cancellationToken)
+    public static async Task WriteAsync(Stream output, string key, ArchiveSegment segment, CancellationToken cancellationToken)
     {
         var content = Encode(key, segment);
         var length = new byte[sizeof(int)];
@@ -33,7 +33,7 @@ internal static class SegmentFormat
 
     /// <summary>Reads a segment, and returns it with the key under which it was written.</summary>
     /// <exception cref="InvalidDataException">It is damaged, or has another format.</exception>
-    public static async Task<(string Key, Segment Segment)> ReadAsync(Stream input, CancellationToken cancellationToken)
+    public static async Task<(string Key, ArchiveSegment Segment)> ReadAsync(Stream input, CancellationToken cancellationToken)
     {
         var prefix = await ReadAsync(input, sizeof(int), cancellationToken).ConfigureAwait(false);
         var length = BinaryPrimitives.ReadInt32LittleEndian(prefix);
@@ -65,7 +65,7 @@ internal static class SegmentFormat
         return read == count ? bytes : throw new InvalidDataException("it is truncated");
     }
 
-    private static PooledBytes Encode(string key, Segment segment)
+    private static PooledBytes Encode(string key, ArchiveSegment segment)
     {
         var writer = new WireWriter(EntryFormat.SizeHint(segment.Entries) + 1024);
         writer.Byte(Version);
@@ -84,7 +84,7 @@ internal static class SegmentFormat
         return writer.ToPooled();
     }
 
-    private static (string Key, Segment Segment) Decode(byte[] content)
+    private static (string Key, ArchiveSegment Segment) Decode(byte[] content)
     {
         var reader = new WireReader(content);
         JournalFormat.CheckVersion(reader.Byte(), Version, "a segment of the log archive");
@@ -97,7 +97,7 @@ internal static class SegmentFormat
             skips[i] = new SkippedEntry(body.Index(), body.Index(), body.Index());
         }
 
-        var segment = new Segment(previousTerm, EntryFormat.Read(ref body), [.. skips]);
+        var segment = new ArchiveSegment(previousTerm, EntryFormat.Read(ref body), [.. skips]);
         body.End();
         return (key, segment);
     }

@@ -77,14 +77,14 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
         return null;
     }
 
-    public Task WriteAsync(Segment segment, CancellationToken cancellationToken)
+    public Task WriteAsync(ArchiveSegment segment, CancellationToken cancellationToken)
     {
         var key = KeyOf(ArchiveNames.OfSegment(segment.Entries[0].Index, LogPosition.Of(segment.Entries[^1])));
         return store.PutAsync(
             key, output => SegmentFormat.WriteAsync(output, key, segment, cancellationToken), cancellationToken);
     }
 
-    public async Task<Segment> ReadAsync(StoredSegment stored, CancellationToken cancellationToken)
+    public async Task<ArchiveSegment> ReadAsync(StoredSegment stored, CancellationToken cancellationToken)
     {
         var key = KeyOf(ArchiveNames.OfSegment(stored.FirstIndex, stored.Last));
         try
