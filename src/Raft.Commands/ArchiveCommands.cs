@@ -18,7 +18,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
     private static readonly TimeSpan ListTimeout = TimeSpan.FromHours(1);
 
     private readonly Option<string[]> _groups =
-        CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
+        CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated, except for 'log' and --index");
 
     private readonly Option<bool> _latest = new("--latest") { Description = "Replay to the latest write in the archive" };
 
@@ -81,9 +81,10 @@ internal sealed class ArchiveCommands(ServerOptions options)
         WithTarget(new CliCommand("export", "Write the state of a moment as an ordinary backup, and change nothing")),
         async (parsed, file) =>
         {
-            var manifest = await BackupCommands.DownloadAsync(
-                options, parsed, ExportPath(parsed), file, options.Backups.CodecOf(parsed));
-            return await BackupCommands.PrintAsync(options, parsed, manifest, $"{file}: written");
+            var codec = options.Backups.CodecOf(parsed);
+            var manifest = await BackupCommands.DownloadAsync(options, parsed, ExportPath(parsed), file, codec);
+            var heading = $"{file}: written; {(codec.Encrypts ? "encrypted" : "not encrypted")}";
+            return await BackupCommands.PrintAsync(options, parsed, manifest, heading);
         });
 
     private CliCommand Verify() => new CliCommand("verify", "Replay the archive to its latest write, and discard the result")

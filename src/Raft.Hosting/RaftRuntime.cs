@@ -72,7 +72,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
         if (settings.Backup is { } schedule)
         {
-            new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, BackupStore!, schedule).Start();
+            var first = GetServer(schedule.Groups[0]);
+            new BackupSchedule(system, first, Backups, BackupStore!, schedule) { Archive = _archive.Client }.Start();
         }
         else if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.url") is "")
         {

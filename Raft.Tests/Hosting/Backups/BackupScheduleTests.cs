@@ -65,16 +65,37 @@ public sealed class BackupScheduleTests : IDisposable
 
         var earlier = Archives();
         Directory.Delete(_directory["n0", "locks"], recursive: true);
-        await using (var waiting = Start(ports, 0, "keep = 1"))
+        await using (var waiting = Start(ports, 0, "keep = 1, archive-log = off"))
         {
             await waiting.Locks.AddAsync("counter", 1);
             await WaitAsync(async () => await FindProblemAsync(waiting) is { } problem && problem.Contains("no backup of this"));
         }
 
         Assert.Equal(earlier, Archives());
-        await using var writing = Start(ports, 0, "keep = 1, interval = 1s");
+        await using var writing = Start(ports, 0, "keep = 1, interval = 1s, archive-log = off");
         await WaitAsync(async () => Archives().Length > 1 && await FindProblemAsync(writing) is null);
         Assert.Contains(earlier[0], Archives());
+    }
+
+    [Fact]
+    public async Task Cluster_that_has_waited_for_its_log_archive_is_backed_up_once_it_is_restored()
+    {
+        var ports = HostGroup.FreePorts(1);
+        await using (var lost = Start(ports, 0))
+        {
+            await WaitAsync(async () => (await lost.Archive.ListPeriodsAsync()).Count == 2 && Archives().Length == 1);
+        }
+
+        Directory.Delete(_directory["n0"], recursive: true);
+        await using var runtime = Start(ports, 0);
+        using var replayed = new MemoryStream();
+        await runtime.Archive.ExportAsync(replayed, ArchiveTarget.Latest);
+        Assert.Single(Archives());
+        replayed.Position = 0;
+
+        await runtime.Backups.RestoreAsync(replayed);
+
+        await WaitAsync(async () => Archives().Length == 2 && await FindProblemAsync(runtime) is null);
     }
 
     [Fact]
@@ -112,7 +133,7 @@ public sealed class BackupScheduleTests : IDisposable
     public async Task Wait_for_a_restore_does_not_begin_again_with_each_deployment()
     {
         var ports = HostGroup.FreePorts(1);
-        await WriteFirstBackupAsync(ports);
+        await WriteFirstBackupAsync(ports, "archive-log = off");
         Directory.Delete(_directory["n0"], recursive: true);
         await using (Start(ports, 0))
         {
@@ -169,7 +190,7 @@ public sealed class BackupScheduleTests : IDisposable
     public async Task Backups_of_an_unknown_key_are_kept_and_make_only_a_new_cluster_wait(bool isNew, int expected)
     {
         var ports = HostGroup.FreePorts(1);
-        var first = await WriteFirstBackupAsync(ports, $"encryption-key = \"{ObjectCodecTests.OldKey}\"");
+        var first = await WriteFirstBackupAsync(ports, $"encryption-key = \"{ObjectCodecTests.OldKey}\", archive-log = off");
         File.Move(first, PathIn(2020, first));
         if (isNew)
         {

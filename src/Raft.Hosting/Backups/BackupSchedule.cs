@@ -29,6 +29,9 @@ internal sealed class BackupSchedule(
     private TimeSpan _listDelay;
     private DateTimeOffset _listedAt;
 
+    /// <summary>The log archive, whose groups wait for an operator themselves.</summary>
+    public ArchiveClient? Archive { get; init; }
+
     private TimeSpan PollInterval => Min(settings.Interval / 4, MaxPollInterval);
 
     private TimeSpan? Age => DateTimeOffset.UtcNow - _observed.Newest;
@@ -72,7 +75,8 @@ internal sealed class BackupSchedule(
         { IsLeader: false } => null,
         { Failure: { } failure } => $"the last backup to {store.Location} failed: {failure}",
         { Newest: null } =>
-            $"{store.Location} has no backup of this cluster yet; if it has others, the first waits an interval",
+            $"{store.Location} has no backup of this cluster yet; if it has another cluster's, the first one waits for "
+                + "raft.backup.interval, in case you restore that",
         { Newest: { } newest } when Age > 2 * settings.Interval => $"the newest backup in {store.Location} is from {newest:u}",
         { Doubtful: { } group } => $"the newest backup of group '{group.Name}' is unconfirmed: {group.Unconfirmed}",
         _ => null,
@@ -137,6 +141,7 @@ internal sealed class BackupSchedule(
         }
 
         var mayAwaitRestore = _observed.Newest is null
+            && !(Archive is not null && await Archive.HaveWaitedAsync(settings.Groups, stopping).ConfigureAwait(false))
             && await files.MayAwaitRestoreAsync(settings.Interval, stopping).ConfigureAwait(false);
         if (!mayAwaitRestore && (now - failedAt).Duration() >= Min(settings.Interval, MaxRetryDelay))
         {
@@ -178,8 +183,8 @@ internal sealed class BackupSchedule(
     }
 
     /// <summary>
-    /// Returns this cluster's files, or null while the identity of a group is unknown. It asks any server of each group, because
-    /// this process's own may be stopped by a damaged journal.
+    /// Returns this cluster's files, or null while a group is unknown or waits for its restore. It asks any server of each
+    /// group, because this process's own may be stopped by a damaged journal.
     /// </summary>
     private async Task<BackupDirectory?> TryIdentifyAsync(CancellationToken stopping)
     {
@@ -188,7 +193,14 @@ internal sealed class BackupSchedule(
         {
             try
             {
-                identities[group.Name] = await group.GetIdentityAsync(stopping).ConfigureAwait(false);
+                var configuration = await group.GetConfigurationAsync(stopping).ConfigureAwait(false);
+                if (configuration.IsAwaitingRestore)
+                {
+                    _observed = _observed with { Failure = null };
+                    return null;
+                }
+
+                identities[group.Name] = configuration.Identity.ToString();
             }
             catch (RaftRequestException failure)
             {

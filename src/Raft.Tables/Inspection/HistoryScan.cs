@@ -65,7 +65,7 @@ internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] 
         var oldest = entries.Count > 0 ? entries[0] : null;
         return oldest?.Index > log.FirstIndex
             ? ContinueAt(oldest.Index - 1, head)
-            : End(oldest, "earlier entries were compacted");
+            : End(oldest, "earlier entries were compacted, but 'raftctl archive log' may have them");
     }
 
     private ChangeView? FindChange(LogEntry entry, TransactionRecord transaction)

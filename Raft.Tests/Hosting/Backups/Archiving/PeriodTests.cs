@@ -67,7 +67,8 @@ public sealed class PeriodTests : IDisposable
     {
         using var store = new FolderStore(_directory["store"]);
         var folder = new TimelineFolder(store, "group", Timeline.Create(Own, 2, DateTimeOffset.UnixEpoch, 0));
-        await folder.WriteAsync(new ArchiveSegment(2, [.. Enumerable.Range(2, 4).Select(static index => EntryAt(index))], []), default);
+        await folder.WriteAsync(
+            new ArchiveSegment(2, [.. Enumerable.Range(2, 4).Select(static index => EntryAt(index))], []), default);
         var second = Enumerable.Range(secondStart, 4).Select(index => EntryAt(index, clockOffset));
         await folder.WriteAsync(new ArchiveSegment(previousTerm, [.. second], []), default);
         var period = new Period(folder, [new StoredBase(At(1), 0)], At(7));

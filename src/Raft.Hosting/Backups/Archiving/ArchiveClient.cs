@@ -139,6 +139,26 @@ public sealed class ArchiveClient
     }
 
     /// <summary>
+    /// Returns whether these groups are all archived, and one has a predecessor there. If they serve, an operator has then
+    /// restored them, or has decided not to.
+    /// </summary>
+    internal async Task<bool> HaveWaitedAsync(IReadOnlyList<string> groups, CancellationToken cancellationToken)
+    {
+        var readers = _readers.RemoveAll(reader => !groups.Contains(reader.Group.Name));
+        foreach (var reader in readers.Length == groups.Count ? readers : [])
+        {
+            var own = (await reader.Group.Backup.GetConfigurationAsync(cancellationToken).ConfigureAwait(false)).Identity;
+            var timelines = await reader.Group.ListTimelinesAsync(cancellationToken).ConfigureAwait(false);
+            if (timelines.Any(folder => folder.Timeline.Group != own))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
     /// Returns how long the archive keeps a value that is deleted now: until the next base is older than the retention, and the
     /// base after that is written. It is null if none of the groups is archived.
     /// </summary>

@@ -22,8 +22,20 @@ internal static class PeriodSelection
             return SelectByTime(periods, own, time, target.Tolerance);
         }
 
-        periods = OfNewestGroup(periods, own);
-        return target.Index is { } index ? SelectByIndex(periods, index) : Newest(periods);
+        var newest = OfNewestGroup(periods, own);
+        if (target.Index is not { } index)
+        {
+            return Newest(newest);
+        }
+
+        var covering = periods.FindAll(period => period.First.Index <= index && index <= period.Last.Index);
+        return covering.FindAll(newest.Contains) switch
+        {
+            [var only] => only,
+            [] when covering.Count == 0 => throw OutOfRange($"index {index}", newest, static position => position.Index, index),
+            [] => throw Ambiguous($"the archive does not cover index {index}, except for an earlier cluster", covering),
+            var several => throw Ambiguous($"several timelines have an index {index}, as after a forced recovery", several),
+        };
     }
 
     /// <summary>
@@ -71,14 +83,6 @@ internal static class PeriodSelection
         long DistanceOf(Period period) =>
             Math.Max(0, Math.Max(period.First.Timestamp - timestamp, timestamp - period.Last.Timestamp));
     }
-
-    private static Period SelectByIndex(List<Period> periods, long index) =>
-        periods.FindAll(period => period.First.Index <= index && index <= period.Last.Index) switch
-        {
-            [] => throw OutOfRange($"index {index}", periods, static position => position.Index, index),
-            [var only] => only,
-            var several => throw Ambiguous($"several timelines have an index {index}, as after a forced recovery", several),
-        };
 
     /// <summary>Returns the running group's periods, or else those of its last predecessor.</summary>
     private static List<Period> OfNewestGroup(List<Period> periods, GroupIdentity own)

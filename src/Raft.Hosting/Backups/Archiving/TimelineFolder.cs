@@ -189,7 +189,7 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     private InvalidDataException Unusable(string key, Exception cause)
     {
         var reason = cause is FileNotFoundException ? "it no longer exists" : cause.Message.TrimEnd('.');
-        return new($"{store.Location.TrimEnd('/')}/{key} cannot be used: {reason}", cause);
+        return new($"{key} in {store.Location} cannot be used: {reason}", cause);
     }
 
     private string KeyOf(string name) => $"{Root}/{group}/{timeline.Name}/{name}";
