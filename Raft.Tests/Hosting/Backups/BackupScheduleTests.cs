@@ -245,6 +245,7 @@ public sealed class BackupScheduleTests : IDisposable
     {
         await File.WriteAllTextAsync(Backups, "a file where the directory should be");
         await using var runtime = Start(HostGroup.FreePorts(1), 0, "interval = 1s");
+        await runtime.Archive.StartEmptyAsync();
         await WaitAsync(async () => await FindProblemAsync(runtime) is { } problem && problem.Contains("failed"));
 
         File.Delete(Backups);

@@ -223,7 +223,7 @@ public sealed class LogArchiveTests
             {
                 await File.WriteAllBytesAsync(path, content);
                 var refused = await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(target));
-                Assert.Contains($"{Path.GetFileName(path)} cannot be used", refused.Message);
+                Assert.Contains($"{Path.GetFileName(path)} in {cluster.Folder} cannot be used", refused.Message);
             }
 
             File.Delete(path);
