@@ -42,7 +42,15 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
 
     public bool HasResponseOf(ServerId server) => Responses.Exists(one => one.Server == server);
 
-    public StateHash? HashOf(ServerId server) => Members.FirstOrDefault(member => member.Check.ServerId == server)?.Check.Hash;
+    /// <summary>
+    /// Returns the hash of a server's state. One that has lost its disk since the entry applies that entry again, but to another
+    /// state than it has exported.
+    /// </summary>
+    public StateHash? HashOf(ServerId server) =>
+        Responses.Find(one => one.Server == server).Response is WitnessReport report
+        && Entry.Configuration.MatchesJournal(server, report.Journal)
+            ? report.Hash
+            : null;
 
     /// <summary>Judges a copy by the hash of the state from which it was taken, which is null if it is unknown.</summary>
     public CopyVerdict Judge(StateHash? copy)
