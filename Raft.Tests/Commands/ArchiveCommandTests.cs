@@ -71,6 +71,32 @@ public sealed class ArchiveCommandTests : IDisposable
         Assert.Equal("no group was waiting\n", await RunAsync("archive", "start-empty", "--yes"));
     }
 
+    [Fact]
+    public async Task Repeated_restore_of_a_lost_cluster_never_undoes_the_writes_since_the_first()
+    {
+        string before;
+        await using (var lost = await StartAsync())
+        {
+            await (await WaitUntilArchivingAsync(lost)).ApplyAsync(new Shelf.Add(Item, 3));
+            before = $"{DateTime.UtcNow:O}";
+            await RunAsync("archive", "verify");
+            await lost.StopAsync();
+        }
+
+        Directory.Delete(_directory["data"], recursive: true);
+        await using var app = await StartAsync();
+        await Poll.UntilPassedAsync(async () =>
+            Assert.Contains("archive restore", (await HostCommands.RunAsync(_environment, "status")).Output));
+        await RunAsync("archive", "restore", "--latest", "--yes");
+        var shelf = app.Services.GetRequiredService<RaftClient>();
+        await shelf.ApplyAsync(new Shelf.Add(Item, 4));
+
+        await RefuseAsync("already serve", "archive", "restore", "--latest", "--yes");
+        await RefuseAsync("already serves", "archive", "restore", "--time", before, "--yes");
+
+        Assert.Equal(7, await shelf.ReadAsync(new Shelf.Count(Item)));
+    }
+
     [Theory]
     [InlineData("restore")]
     [InlineData("restore", "--latest", "--index", "5")]

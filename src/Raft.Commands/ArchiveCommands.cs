@@ -103,7 +103,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment") { yes });
         return restore.WithAction(async parsed =>
         {
-            var path = ExportPath(parsed);
+            var path = ExportPath(parsed, isForRestore: true);
             await using var replayed = await BackupFiles.CreateTemporaryAsync();
 
             // The archive may be encrypted, so its content must not reach this machine's disk in the clear.
@@ -119,6 +119,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
             var restoring = new RestoreOptions { IsDryRun = !parsed.GetValue(yes) };
             var exit = await BackupCommands.RestoreAsync(options, parsed, "the replayed archive", replayed, codec, restoring);
             await NameOmittedAsync(parsed, manifest);
+            await NameEarlierClustersAsync(parsed, manifest);
             return exit;
         });
     }
@@ -148,14 +149,19 @@ internal sealed class ArchiveCommands(ServerOptions options)
         return command;
     }
 
-    private string ExportPath(ParseResult parsed)
+    private string ExportPath(ParseResult parsed, bool isForRestore = false)
     {
         var time = ParseTime(_time.Name, parsed.GetValue(_time));
         var index = parsed.GetValue(_index);
         bool[] targets = [parsed.GetValue(_latest), time is not null, index is not null];
-        return targets.Count(static isGiven => isGiven) == 1
-            ? $"/archive/export{QueryOf(parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)))}"
-            : throw new UsageException("give exactly one of --latest, --time and --index");
+        if (targets.Count(static isGiven => isGiven) != 1)
+        {
+            throw new UsageException("give exactly one of --latest, --time and --index");
+        }
+
+        return "/archive/export" + QueryOf(
+            parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)),
+            ("restore", isForRestore ? "true" : null));
     }
 
     private string[] GroupsOf(ParseResult parsed) => BackupCommands.TargetsOf(options.UrlsOf(parsed), parsed.All(_groups));
@@ -178,7 +184,26 @@ internal sealed class ArchiveCommands(ServerOptions options)
         foreach (var group in omitted)
         {
             await parsed.Error().WriteLineAsync(
-                $"group '{group}' is not included, because its log is not archived; restore it with 'raftctl backup restore'");
+                $"group '{group}' is not included, because it already serves. If 'raftctl status' says that its log is not "
+                + "archived, restore it with 'raftctl backup restore'");
+        }
+    }
+
+    /// <summary>A cluster that was started empty by mistake is the newest, but not the one that is wanted.</summary>
+    private async Task NameEarlierClustersAsync(ParseResult parsed, BackupManifest manifest)
+    {
+        using var servers = new FailoverHttpClient(options.UrlsOf(parsed), ListTimeout);
+        var periods = (await servers.GetJsonAsync($"/archive{QueryOf(parsed)}", CancellationToken.None))["periods"]!.AsArray();
+        foreach (var group in manifest.Groups)
+        {
+            var foreign = periods.Where(period => $"{period!["group"]}" == group.Name && (bool)period["isForeign"]!)
+                .ToLookup(period => Timeline.TryParse($"{period!["timeline"]}")?.Group.ToString() == group.Identity);
+            if (foreign[true].Any() && foreign[false].LastOrDefault() is { } other)
+            {
+                await parsed.Error().WriteLineAsync(
+                    $"the store also has another cluster's archive of '{group.Name}', up to {TimeOf(other["to"])}. If you want "
+                    + $"that one, add --group {group.Name} --timeline {other["timeline"]}");
+            }
         }
     }
 

@@ -94,7 +94,7 @@ internal sealed class LeaderQuiescence(
     /// <returns>Whether the request is held.</returns>
     public bool TryHold(IRaftRequest request)
     {
-        if (!(IsQuiescent || IsWaking) || request is not (MembershipRequest or TransferLeadership or Shutdown))
+        if (!(IsQuiescent || IsWaking) || request is not (MembershipRequest or OpenGroup or TransferLeadership or Shutdown))
         {
             return false;
         }

@@ -97,13 +97,14 @@ internal static class ArchiveEndpoints
 
     private static Task ExportAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
-        target.AllowOnly("groups", "time", "index", "timeline");
+        target.AllowOnly("groups", "time", "index", "timeline", "restore");
         context.Response.ContentType = "application/octet-stream";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
 
         // As in a backup, a later failure is the last record, and also cuts the response short.
         var options = new BackupOptions { Groups = GroupsOf(target) };
-        return archive.ExportAsync(new ArchiveWriter(context.Response.Body), MomentOf(target), options, context.RequestAborted);
+        var moment = MomentOf(target) with { IsForRestore = TextOf(target, "restore") == "true" };
+        return archive.ExportAsync(new ArchiveWriter(context.Response.Body), moment, options, context.RequestAborted);
     }
 
     private static async Task StartEmptyAsync(HttpContext context, RequestTarget target, ArchiveClient archive)

@@ -28,6 +28,9 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     public Action<RaftBuilder> Groups { get; set; } =
         static raft => raft.AddGroup(Diary, static () => new Notebook(), Notebook.Types);
 
+    /// <summary>Returns a server's store, by its ID; null if all have <see cref="Folder"/>.</summary>
+    public Func<string, string>? FolderOf { get; set; }
+
     /// <summary>Further settings below <c>raft</c>.</summary>
     public string Settings { get; set; } = string.Empty;
 
@@ -180,7 +183,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
               {{role}}
               servers = [{{string.Join(',', servers)}}]
               storage.directory = {{HoconText.Quote(_directory[directory])}}
-              backup { url = {{HoconText.Quote(Folder)}}, archive-interval = 100ms }
+              backup { url = {{HoconText.Quote(FolderOf?.Invoke(directory) ?? Folder)}}, archive-interval = 100ms }
             }
             raft { {{Settings}} }
             """);

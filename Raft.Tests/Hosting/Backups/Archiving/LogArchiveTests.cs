@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Hosting;
@@ -177,6 +178,25 @@ public sealed class LogArchiveTests
         {
             Assert.Contains("The nearest", (await Assert.ThrowsAsync<BackupException>(() => second)).Message);
         }
+    }
+
+    [Fact]
+    public async Task Server_with_another_store_than_the_leaders_reports_that_and_refuses_the_latest()
+    {
+        await using var cluster = new ArchivingCluster(2);
+        await cluster.Start().WaitUntilArchivedAsync();
+        await cluster.StopAsync();
+        cluster.FolderOf = server => server == "n1" ? $"{cluster.Folder}-other" : cluster.Folder;
+        await cluster.Start().WriteAsync("a");
+        if ((await cluster.StatusAsync()).Role == RaftRole.Leader)
+        {
+            await cluster.Client.RequestAsync<LeadershipTransferred>(new TransferLeadership(new ServerId("n1")));
+        }
+
+        await cluster.WaitForProblemAsync(HealthCheckKind.Archive, "the same store");
+
+        var refused = await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest));
+        Assert.Contains("lacks the running group's latest writes", refused.Message);
     }
 
     [Fact]
@@ -373,9 +393,17 @@ public sealed class LogArchiveTests
         await cluster.WaitUntilArchivedAsync();
         string[] early = [.. cluster.Objects("base").Union(cluster.Objects("log")).Except(foreign)];
 
+        // The objects of a forced recovery, which would have abandoned this server.
+        string[] recovered = [.. early.Select(static path => Regex.Replace(path, "(?<=-[0-9a-f]{32})-0-", "-1-"))];
+        foreach (var (original, copy) in early.Zip(recovered))
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(original, copy);
+        }
+
         await WaitAsync(() => Task.FromResult(!early.Any(File.Exists)));
 
-        Assert.All(foreign, static path => Assert.True(File.Exists(path)));
+        Assert.All(foreign.Concat(recovered), static path => Assert.True(File.Exists(path)));
         Assert.Equal(["a"], await cluster.ReplayAsync(new ArchiveTarget { Time = DateTimeOffset.UtcNow.AddSeconds(-1) }));
         var own = (await cluster.Runtime.Archive.ListPeriodsAsync())[^1];
         Assert.True(own.FirstIndex > first && own.From <= DateTimeOffset.UtcNow.AddSeconds(-2));

@@ -103,6 +103,7 @@ public sealed class PeriodTests : IDisposable
         Assert.Contains(forked[1].Timeline.Name, Refusal(forked, new() { Index = 42 }));
         Assert.Contains("several clusters", Refusal(shared, ArchiveTarget.Latest));
         Assert.Contains("several clusters", Refusal(shared, new() { Time = At(17).Time }));
+        Assert.Contains("several clusters", Refusal(shared, new() { Time = At(22).Time }));
         Assert.EndsWith($"is {At(20)}, or {At(30)}", Refusal(gap, new() { Time = At(25).Time }));
         Assert.EndsWith($"is {At(40)}", Refusal(gap, new() { Index = 41 }));
         Assert.Contains("no base", Refusal([], ArchiveTarget.Latest));

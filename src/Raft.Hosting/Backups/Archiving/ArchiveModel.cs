@@ -20,6 +20,9 @@ public sealed record ArchiveTarget
 
     /// <summary>How far from <see cref="Time"/> a period may be if none covers it. Only a listing of commands sets it.</summary>
     internal TimeSpan Tolerance { get; init; }
+
+    /// <summary>Whether the result is restored at once, so that repeating a restore must not undo later writes.</summary>
+    internal bool IsForRestore { get; init; }
 }
 
 /// <summary>A range of a group's log in which the archive can restore every index and every time.</summary>

@@ -59,13 +59,11 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         var ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
         var isArchived = ends.Exists(
             end => end.Timeline.Group == own && !ArchivedLog.Includes(target, end.Last with { Index = end.Last.Index + 1 }));
-        if (configuration is { IsEmpty: false, IsAwaitingRestore: false } && !isArchived)
+        var isServing = configuration is { IsEmpty: false, IsAwaitingRestore: false };
+        long? acknowledged = null;
+        if (isServing && !isArchived)
         {
-            if (await FlushAsync(cancellationToken).ConfigureAwait(false) is { } problem && target == ArchiveTarget.Latest)
-            {
-                throw new BackupException($"it lacks the running group's latest writes, so choose a time or an index: {problem}");
-            }
-
+            acknowledged = await FlushAsync(cancellationToken).ConfigureAwait(false);
             ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
         }
 
@@ -73,6 +71,21 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         if (target is { Time: null, Index: null })
         {
             PeriodSelection.RequireLatest(period, ends, own);
+        }
+
+        var isForeign = period.Timeline.Group != own;
+        if (target == ArchiveTarget.Latest && acknowledged is { } index && (isForeign || period.Last.Index < index))
+        {
+            throw new BackupException(
+                $"{group.Store.Location} lacks the running group's latest writes, and ends at {period.Last}. See 'raftctl "
+                + "status', and check that all servers have this store; or choose a time or an index");
+        }
+
+        if (target is { IsForRestore: true, Timeline: null } && isServing && isForeign)
+        {
+            throw new BackupException(
+                "that moment is of an earlier cluster, but the group already serves, and its writes would be lost. To replace "
+                + $"them anyway, add --group {group.Name} --timeline {period.Timeline.Name}");
         }
 
         return period;
@@ -141,8 +154,8 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     }
 
     /// <summary>Appends an empty entry, and waits a while until it is archived.</summary>
-    /// <returns>Why it was not. Null if it was, or if the group has no leader that archives, and may be lost.</returns>
-    private async Task<string?> FlushAsync(CancellationToken cancellationToken)
+    /// <returns>Its index; null if the group has no leader.</returns>
+    private async Task<long?> FlushAsync(CancellationToken cancellationToken)
     {
         if (await TryRequestAsync<Applied>(new ApplyBarrier(), cancellationToken).ConfigureAwait(false) is not { } barrier)
         {
@@ -150,22 +163,19 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         }
 
         var startedAt = group.Time.GetTimestamp();
-        while (true)
+        while (group.Time.GetElapsedTime(startedAt) < group.Settings.MaxLag)
         {
             var status = await TryRequestAsync<RaftStatus>(new GetStatus(), cancellationToken).ConfigureAwait(false);
-            var waited = group.Time.GetElapsedTime(startedAt);
-            if (status?.Archive is not { Lag: not null } archive || (archive.LastIndex >= barrier.Index && archive.Lag <= waited))
+            if (status?.Archive is not { Lag: not null } archive
+                || (archive.LastIndex >= barrier.Index && archive.Lag <= group.Time.GetElapsedTime(startedAt)))
             {
-                return null;
-            }
-
-            if (waited > group.Settings.MaxLag)
-            {
-                return archive.Problem ?? "the store is too slow";
+                break;
             }
 
             await Task.Delay(PollInterval, group.Time, cancellationToken).ConfigureAwait(false);
         }
+
+        return barrier.Index;
     }
 
     private async Task<T?> TryRequestAsync<T>(IRaftRequest request, CancellationToken cancellationToken)

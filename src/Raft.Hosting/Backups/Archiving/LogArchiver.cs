@@ -16,6 +16,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StoreCheckInterval = TimeSpan.FromSeconds(30);
 
     // A new leader must take over soon, and a new group waits for its archiver before it serves.
     private static readonly TimeSpan ElectionPollInterval = TimeSpan.FromMilliseconds(100);
@@ -27,6 +28,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
     private Leadership? _leading;
     private bool _isLagKnown;
+    private (string Timeline, long At, bool IsShared)? _storeCheck;
 
     private TimeProvider Time => group.Time;
 
@@ -169,8 +171,12 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             var response = await group.Client.Actor.AskRemoteAsync(request, PeerTimeout, stopping).ConfigureAwait(false);
             if (response is RaftStatus { Role: RaftRole.Leader, Archive: { Lag: not null } status })
             {
-                _observed = new Observation(status, askedAt);
+                var mismatch = _storeCheck is { IsShared: false } check && check.Timeline == status.Timeline
+                    ? $"the leader's archive is not in {group.Store.Location}; all servers need the same store"
+                    : null;
+                _observed = new Observation(status with { Problem = status.Problem ?? mismatch }, askedAt);
                 _isLagKnown = status.Problem is null || _isLagKnown;
+                await CheckStoreAsync(status, stopping).ConfigureAwait(false);
             }
             else if (response is RaftStatus { Role: RaftRole.Leader } other)
             {
@@ -183,6 +189,30 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
 
         return log.IsAwaitingRestore ? ElectionPollInterval : PeerTimeout;
+    }
+
+    /// <summary>Checks now and then that this follower's store has what the leader says that it has archived.</summary>
+    private async Task CheckStoreAsync(ArchiveStatus leaders, CancellationToken stopping)
+    {
+        if (leaders.Timeline is not { } name || Timeline.TryParse(name) is not { } timeline
+            || (_storeCheck is { } check && check.Timeline == name && Time.GetElapsedTime(check.At) < StoreCheckInterval))
+        {
+            return;
+        }
+
+        var folder = new TimelineFolder(group.Store, group.Name, timeline);
+        try
+        {
+            var isShared = await folder.FindLastSegmentAsync(stopping).ConfigureAwait(false) is { } last
+                ? last.Last.Index >= leaders.LastIndex
+                : !(await folder.ListBasesAsync(stopping).ConfigureAwait(false)).IsEmpty;
+            _storeCheck = (name, Time.GetTimestamp(), isShared);
+        }
+        catch (IOException)
+        {
+            // A store that fails proves nothing, and the leader reports its own failures.
+            _storeCheck = (name, Time.GetTimestamp(), IsShared: true);
+        }
     }
 
     /// <summary>Lets a new group serve, unless the store has the archive of an earlier group of its name.</summary>

@@ -22,7 +22,7 @@ internal static class PeriodSelection
             return SelectByTime(periods, own, time, target.Tolerance);
         }
 
-        var newest = OfNewestGroup(periods, own);
+        var newest = OfNewestGroup(periods, periods, own);
         if (target.Index is not { } index)
         {
             return Newest(newest);
@@ -78,14 +78,15 @@ internal static class PeriodSelection
             throw OutOfRange(ArchiveNames.Format(time), periods, static position => position.Timestamp, timestamp);
         }
 
-        return Newest(OfNewestGroup(periods.FindAll(period => DistanceOf(period) == distance), own));
+        var nearest = periods.FindAll(period => DistanceOf(period) == distance);
+        return Newest(OfNewestGroup(nearest, periods, own));
 
         long DistanceOf(Period period) =>
             Math.Max(0, Math.Max(period.First.Timestamp - timestamp, timestamp - period.Last.Timestamp));
     }
 
-    /// <summary>Returns the running group's periods, or else those of its last predecessor.</summary>
-    private static List<Period> OfNewestGroup(List<Period> periods, GroupIdentity own)
+    /// <summary>Returns the running group's among some periods, or else those of its last predecessor.</summary>
+    private static List<Period> OfNewestGroup(List<Period> periods, List<Period> all, GroupIdentity own)
     {
         if (periods.FindAll(period => period.Timeline.Group == own) is [_, ..] ownPeriods)
         {
@@ -96,8 +97,11 @@ internal static class PeriodSelection
         var selected = periods.FindAll(period => period.Timeline.Group == newest);
 
         // A predecessor has ended before its successor began. Otherwise two clusters have shared the URL.
-        var start = selected.Min(static period => period.First.Timestamp);
-        var concurrent = periods.FindAll(period => period.Timeline.Group != newest && period.Last.Timestamp >= start);
+        var lifetime = all.FindAll(period => period.Timeline.Group == newest);
+        var start = lifetime.Min(static period => period.First.Timestamp);
+        var end = lifetime.Max(static period => period.Last.Timestamp);
+        var concurrent = all.FindAll(
+            period => period.Timeline.Group != newest && period.Last.Timestamp >= start && period.First.Timestamp <= end);
         return concurrent.Count == 0
             ? selected
             : throw Ambiguous("several clusters have archived it at the same time", [Newest(selected), .. concurrent]);

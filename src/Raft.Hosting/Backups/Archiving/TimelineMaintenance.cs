@@ -33,6 +33,7 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
     private volatile TimelineCoverage _coverage = new(null, 0, null);
     private Func<Task> _stopAsync = static () => Task.CompletedTask;
     private bool _isPruneDue = true;
+    private (StoredBase Base, long At, TimeSpan ValidFor)? _surveyed;
 
     public TimelineCoverage Coverage => _coverage;
 
@@ -97,6 +98,14 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
     /// <summary>Runs one round, and returns the time until the next.</summary>
     private async Task<TimeSpan> MaintainAsync(CancellationToken stopping)
     {
+        // Between two surveys of a long timeline, a short listing notices that the whole archive was deleted.
+        if (_surveyed is { } last && last.ValidFor - group.Time.GetElapsedTime(last.At) is { TotalSeconds: >= 1 } left
+            && (await folder.ListBasesAsync(stopping).ConfigureAwait(false)).Contains(last.Base))
+        {
+            return left < SurveyInterval ? left : SurveyInterval;
+        }
+
+        _surveyed = null;
         var (survey, period) = await SurveyAsync(stopping).ConfigureAwait(false);
         if (period is null || TimeUntilBase(survey, period) <= TimeSpan.Zero)
         {
@@ -117,7 +126,9 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
         }
 
         var surveyInterval = Math.Max(SurveyInterval.TotalSeconds, survey.Segments / SegmentsListedPerSecond);
-        return TimeSpan.FromSeconds(Math.Clamp(TimeUntilBase(survey, period).TotalSeconds, 1, surveyInterval));
+        var validFor = TimeSpan.FromSeconds(Math.Clamp(TimeUntilBase(survey, period).TotalSeconds, 1, surveyInterval));
+        _surveyed = (period.Bases[^1], group.Time.GetTimestamp(), validFor);
+        return validFor < SurveyInterval ? validFor : SurveyInterval;
     }
 
     /// <summary>Lists the timeline, and finds the period that reaches the last segment from a base that can be read.</summary>
@@ -234,7 +245,10 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
     private async Task PruneAsync(CancellationToken stopping)
     {
         var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
-        var own = timelines.RemoveAll(one => one.Timeline.Group != folder.Timeline.Group);
+
+        // A timeline with more recoveries has replaced this one, whose servers were abandoned but still run.
+        var own = timelines.RemoveAll(
+            one => one.Timeline.Group != folder.Timeline.Group || one.Timeline.Recoveries > folder.Timeline.Recoveries);
         var bases = new List<(TimelineFolder Folder, StoredBase Base)>();
         foreach (var timeline in own)
         {
