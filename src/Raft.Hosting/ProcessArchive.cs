@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors.Storage;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.Settings;

@@ -1,5 +1,4 @@
 using System.Text;
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Tables.Inspection;
 

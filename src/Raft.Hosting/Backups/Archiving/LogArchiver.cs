@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Archiving;
 
