@@ -73,7 +73,10 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         if (settings.Backup is { } schedule)
         {
             var first = GetServer(schedule.Groups[0]);
-            new BackupSchedule(system, first, Backups, BackupStore!, schedule) { Archive = _archive.Client }.Start();
+            new BackupSchedule(system, first, Backups, BackupStore!, schedule)
+            {
+                HaveWaitedAsync = _archive.Client.HaveWaitedAsync,
+            }.Start();
         }
         else if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.url") is "")
         {

@@ -29,8 +29,9 @@ internal sealed class BackupSchedule(
     private TimeSpan _listDelay;
     private DateTimeOffset _listedAt;
 
-    /// <summary>The log archive, whose groups wait for an operator themselves.</summary>
-    public ArchiveClient? Archive { get; init; }
+    /// <summary>Returns whether the groups have waited for an operator themselves, as those with a log archive do.</summary>
+    public Func<IReadOnlyList<string>, CancellationToken, Task<bool>> HaveWaitedAsync { get; init; } =
+        static (_, _) => Task.FromResult(false);
 
     private TimeSpan PollInterval => Min(settings.Interval / 4, MaxPollInterval);
 
@@ -141,7 +142,7 @@ internal sealed class BackupSchedule(
         }
 
         var mayAwaitRestore = _observed.Newest is null
-            && !(Archive is not null && await Archive.HaveWaitedAsync(settings.Groups, stopping).ConfigureAwait(false))
+            && !await HaveWaitedAsync(settings.Groups, stopping).ConfigureAwait(false)
             && await files.MayAwaitRestoreAsync(settings.Interval, stopping).ConfigureAwait(false);
         if (!mayAwaitRestore && (now - failedAt).Duration() >= Min(settings.Interval, MaxRetryDelay))
         {
