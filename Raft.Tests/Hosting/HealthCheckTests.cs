@@ -48,6 +48,7 @@ public sealed class HealthCheckTests
 
         Assert.Equal(
             [
+                ("archive", HealthStatus.Healthy),
                 ("backup", HealthStatus.Healthy), ("disk", HealthStatus.Degraded), ("handlers", HealthStatus.Healthy),
                 ("integrity", HealthStatus.Healthy),
                 ("live", HealthStatus.Healthy), ("members", HealthStatus.Degraded), ("outbox", HealthStatus.Healthy),

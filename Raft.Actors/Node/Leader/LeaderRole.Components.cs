@@ -93,9 +93,12 @@ internal sealed partial class LeaderRole
     /// <summary>The snapshot transfers to followers.</summary>
     public SnapshotTransfers SnapshotTransfers { get; }
 
-    /// <summary>The time since a majority last confirmed this leader. A quiescent one wakes if it loses contact.</summary>
-    public TimeSpan UnconfirmedFor =>
-        Quiescence.IsQuiescent ? TimeSpan.Zero : (_state.Now - _leadership.ConfirmedAt) ?? _leadership.TimeSinceQuorumContact;
+    /// <summary>
+    /// The most time since a majority last confirmed this leader. A quiescent one knows only that it would have woken.
+    /// </summary>
+    public TimeSpan UnconfirmedFor => Quiescence.IsQuiescent
+        ? _state.Settings.HeartbeatTimeout
+        : (_state.Now - _leadership.ConfirmedAt) ?? _leadership.TimeSinceQuorumContact;
 
     /// <summary>The component that serves reads on the leader.</summary>
     public LeaderReads Reads { get; }
