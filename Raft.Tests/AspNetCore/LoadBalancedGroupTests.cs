@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Partitions;
@@ -37,7 +38,9 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
                 "collections", "backup", "create", _directory[day], "--group", "collections", "--group", "notes");
 
             Assert.Equal((0, string.Empty), (code, error));
-            Assert.Contains(day, await File.ReadAllTextAsync(_directory[day]), StringComparison.Ordinal);
+            await using var file = File.OpenRead(_directory[day]);
+            using var decoded = new StreamReader(ObjectCodec.Unencrypted.DecodeBackup(file));
+            Assert.Contains(day, await decoded.ReadToEndAsync(), StringComparison.Ordinal);
         }
     }
 

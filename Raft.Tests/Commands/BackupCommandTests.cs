@@ -79,10 +79,11 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Unreachable_bucket_does_not_keep_a_server_from_serving()
+    public async Task Unreachable_bucket_does_not_keep_a_group_from_serving_once_it_may_start_empty()
     {
         _environment["Raft__Backup__Url"] = $"s3://bucket?endpoint=http://127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         await using var app = await StartAsync();
+        await RunAsync("archive", "start-empty", "--yes");
 
         await NotesOf(app).SetAsync("note", "good");
 

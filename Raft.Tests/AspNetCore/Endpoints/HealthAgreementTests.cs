@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Raft.Commands;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
@@ -26,6 +27,9 @@ public sealed class HealthAgreementTests
         await using var app = builder.Build();
         app.MapRaft();
         await app.StartAsync();
+
+        // A new group whose store cannot be listed waits for this.
+        await app.Services.GetRequiredService<RaftRuntime>().Archive.StartEmptyAsync();
         await Poll.UntilAsync(async () => (await app.GetAsync("/raft/health/ready")).Status == 200);
 
         var health = await Poll.ReadUntilAsync(() => app.GetAsync("/raft/health"), one => $"{one.Body}".Contains(text));
