@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Raft.Commands;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
@@ -19,7 +18,7 @@ public sealed class HealthAgreementTests
     {
         using var directory = new TemporaryDirectory();
         await File.WriteAllTextAsync(directory["file"], string.Empty);
-        string[] backup = failsBackups ? [$"Backup:Url={directory["file", "backups"]}"] : [];
+        string[] backup = failsBackups ? [$"Backup:Url={directory["file", "backups"]}", "Backup:ArchiveLog=false"] : [];
         var server = $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         var builder = TestApplication.CreateBuilder(
             "Development", ["ServerId=n1", server, $"Storage:Directory={directory["data"]}", .. backup]);
@@ -27,9 +26,6 @@ public sealed class HealthAgreementTests
         await using var app = builder.Build();
         app.MapRaft();
         await app.StartAsync();
-
-        // A new group whose store cannot be listed waits for this.
-        await app.Services.GetRequiredService<RaftRuntime>().Archive.StartEmptyAsync();
         await Poll.UntilAsync(async () => (await app.GetAsync("/raft/health/ready")).Status == 200);
 
         var health = await Poll.ReadUntilAsync(() => app.GetAsync("/raft/health"), one => $"{one.Body}".Contains(text));

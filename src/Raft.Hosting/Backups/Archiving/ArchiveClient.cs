@@ -123,7 +123,10 @@ public sealed class ArchiveClient
         {
             try
             {
-                var identity = (await group.GetConfigurationAsync(cancellationToken).ConfigureAwait(false)).Identity;
+                // Without an identity the request opens nothing, but it waits for the leader of a group that has just started.
+                var leaders = await group.Client.RequestAsync<ConfigurationInfo>(new OpenGroup(default), null, cancellationToken)
+                    .ConfigureAwait(false);
+                var identity = leaders.Configuration.Identity;
                 if (await group.OpenAsync(identity, group.Client.Settings.Timeout, cancellationToken).ConfigureAwait(false))
                 {
                     opened.Add(group.Name);
