@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -24,7 +26,11 @@ internal sealed record RequestBootstrapVote(PeerHeader Header, Configuration Con
 /// </summary>
 /// <param name="Header">The header, with the responding server's own term.</param>
 /// <param name="Refusal">The reason why the vote was refused; null if it was granted.</param>
-internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal) : IPeerResponse;
+internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal) : IPeerResponse
+{
+    /// <summary>Whether the voter archives the group's log, so that the store may have a predecessor of the group.</summary>
+    [Key(1)] public bool IsLogArchived { get; init; }
+}
 
 /// <summary>
 /// Announces that the coordinator has all bootstrap votes, and that the group's first entry is durable. Each voter may now

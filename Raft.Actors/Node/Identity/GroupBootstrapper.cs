@@ -26,6 +26,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     private TimeSpan _startedAt;
     private TimeSpan _listensUntil;
     private string? _refusal;
+    private bool _isArchivedByPeer;
     private bool _isComplete;
     private bool _shouldCampaign;
 
@@ -322,9 +323,8 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
 
         CastVote(coordinator);
         var sender = effects.Sender;
-        state.Journal.WhenDurable(
-            () => effects.Tell(sender, new BootstrapVoteResponse(header, Refusal: null)),
-            key: (nameof(RequestBootstrapVote), sender));
+        var vote = new BootstrapVoteResponse(header, Refusal: null) { IsLogArchived = state.Settings.IsLogArchived };
+        state.Journal.WhenDurable(() => effects.Tell(sender, vote), key: (nameof(RequestBootstrapVote), sender));
     }
 
     /// <summary>Records a server's response to this coordinator's vote request.</summary>
@@ -345,6 +345,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
         }
 
         _votes[server] = response.Header.Journal;
+        _isArchivedByPeer |= response.IsLogArchived;
         BootstrapIfAllVoted();
     }
 
@@ -377,7 +378,10 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     {
         var identified = configuration.Servers.Select(server => server with { Journal = _votes.GetValueOrDefault(server.Id) });
         var first = new Configuration([.. identified]);
-        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = state.Settings.IsLogArchived };
+
+        // One voter with an archive suffices, or a coordinator that lacks the store's URL would let the group serve empty.
+        var isArchived = state.Settings.IsLogArchived || _isArchivedByPeer;
+        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = isArchived };
     }
 
     /// <summary>Writes the first entry on the coordinator and, once it is durable, sends it to the other voters.</summary>

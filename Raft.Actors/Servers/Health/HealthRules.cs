@@ -25,7 +25,10 @@ internal static class HealthRules
     };
 
     /// <summary>Says why a new group does not serve yet, with what its archiver has found if that is known.</summary>
-    public static string ExplainWait(RaftStatus status) => status.Archive?.Problem ?? OpenGroup.Reason;
+    public static string ExplainWait(RaftStatus status) => status.Archive is { NotArchived: null } archive
+        ? archive.Problem ?? OpenGroup.Reason
+        : $"the group is new, and waits to learn whether its log archive has a predecessor, but {status.ServerId} does not "
+            + "archive it; give all servers the same raft.backup settings (docs/operations/archive.md)";
 
     /// <summary>Returns whether a server has read its journal, and has never seen an election or a leader.</summary>
     public static bool IsBeforeFirstLeader(RaftStatus status) =>

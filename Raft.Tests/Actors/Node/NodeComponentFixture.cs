@@ -24,9 +24,11 @@ internal sealed class NodeComponentFixture
     /// <summary>Creates the state and the shared components of server n1.</summary>
     /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
     /// <param name="isEmpty">If false, the server is in term 2 of a group of three, and has the group's first entry.</param>
-    public NodeComponentFixture(string settings = "", bool isEmpty = false)
+    /// <param name="isLogArchived">Whether the server's process archives the log.</param>
+    public NodeComponentFixture(string settings = "", bool isEmpty = false, bool isLogArchived = false)
     {
         var raftSettings = RaftSettings.Create($"raft {{ group = g, server-id = n1, snapshots.plugin = store\n{settings} }}");
+        raftSettings = raftSettings with { IsLogArchived = isLogArchived };
         var codec = new PayloadCodec([]);
         State = new NodeState(raftSettings, new ServerMetrics("g", Server1), () => Now, new Random(1))
         {
@@ -105,6 +107,10 @@ internal sealed class NodeComponentFixture
             foreach (var written in events)
             {
                 Compactor.Add(++_sequenceNr, written);
+                if (written is EntriesAppended appended)
+                {
+                    State.Log.OnStored(appended, _sequenceNr);
+                }
             }
 
             State.Journal.Complete();

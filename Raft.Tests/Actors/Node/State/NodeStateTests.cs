@@ -80,6 +80,23 @@ public sealed class NodeStateTests
         Assert.Equal(2, empty.Effects.Take<BootstrapEntryWritten>().Length);
     }
 
+    [Theory]
+    [InlineData(false, false, false)]
+    [InlineData(true, false, false)]
+    [InlineData(false, true, false)]
+    [InlineData(false, false, true)]
+    public void New_group_awaits_a_restore_if_any_voter_archives_its_log(bool first, bool second, bool third)
+    {
+        var empty = new NodeComponentFixture(isEmpty: true, isLogArchived: first);
+        empty.State.Identity.InitializeJournal(static () => 5);
+        empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters));
+        empty.FlushJournal();
+        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server2), null) { IsLogArchived = second });
+        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server3), null) { IsLogArchived = third });
+        Assert.Equal(3, empty.State.Configuration.Servers.Length);
+        Assert.Equal(first || second || third, empty.State.Configuration.IsAwaitingRestore);
+    }
+
     [Fact]
     public void Bootstrap_is_refused_when_a_different_configuration_is_replicated_to_the_server()
     {

@@ -134,6 +134,26 @@ public sealed class LogArchiveTests
     }
 
     [Fact]
+    public async Task New_cluster_waits_although_its_coordinator_has_no_store()
+    {
+        await using var cluster = new ArchivingCluster(3).Start();
+        await cluster.WriteAsync("old");
+        await cluster.WaitUntilArchivedAsync();
+        cluster.FolderOf = server => server == "n0" ? "none" : cluster.Folder;
+
+        await cluster.RestartAsync(losesDisks: true);
+
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "n0 does not archive it");
+        await RequireRefusalAsync(cluster, Diary, new Apply(new Note("early")));
+        cluster.FolderOf = null;
+        await cluster.RestartAsync();
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
+        await cluster.RestoreAsync(ArchiveTarget.Latest);
+        var read = await cluster.Client.ReadAsync((object)new ReadNotes());
+        Assert.Equal("old", Assert.Single(((Notes)read.Result!).Keys));
+    }
+
+    [Fact]
     public async Task New_cluster_whose_store_cannot_be_listed_waits_until_it_can()
     {
         await using var cluster = new ArchivingCluster();
