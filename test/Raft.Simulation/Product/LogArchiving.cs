@@ -105,8 +105,9 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     /// <summary>Describes a running voter whose archive is not healthy; null if there is none.</summary>
     public string? FindUnhealthy() => service.Root.Voters
         .Select(voter => _processes[voter.Id].Archiver?.Describe())
-        .Where(static status => status?.Problem is not null)
-        .Select(status => $"the archive of {service.Name} is not healthy: {status!.Problem}")
+        .Select(status => status is null ? null : status.Problem ?? FindWrongTimeline(status))
+        .Where(static problem => problem is not null)
+        .Select(problem => $"the archive of {service.Name} is not healthy: {problem}")
         .FirstOrDefault();
 
     /// <summary>Once the faults have ended, replays the latest write and some earlier backups, none of which may fail.</summary>
@@ -123,6 +124,11 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             await ReplayBackupAsync(backup, Cluster.Bucket.Truth);
         }
     }
+
+    private string? FindWrongTimeline(ArchiveStatus status) =>
+        Timeline.TryParse(status.Timeline ?? string.Empty) is { } timeline && History.Of(timeline) != CurrentHistory
+            ? $"it is written to {timeline.Name}, which is the timeline of another history"
+            : null;
 
     private IObjectStore Connect() => Cluster.Bucket.Connect(static () => true);
 
@@ -220,7 +226,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         process.Server.Observe() is { } node && History.Of(node) == history
         && process.Archiver?.Describe() is { Problem: null, Lag: { } lag } status
         && Timeline.TryParse(status.Timeline ?? string.Empty) is { } timeline
-        && history == new History(timeline.Group, timeline.Recoveries)
+        && history == History.Of(timeline)
             ? Cluster.Now - lag - Tolerance
             : null;
 
@@ -362,7 +368,9 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     {
         public static History Of(in NodeObservation node) => new(node.Configuration.Identity, Timeline.RecoveriesOf(node.Term));
 
-        public bool Has(Period period) => period.Timeline.Group == Group && period.Timeline.Recoveries == Recoveries;
+        public static History Of(Timeline timeline) => new(timeline.Group, timeline.Recoveries);
+
+        public bool Has(Period period) => Of(period.Timeline) == this;
     }
 
     private sealed record Process(SimulatedServer Server, RaftEnvironment Environment)
