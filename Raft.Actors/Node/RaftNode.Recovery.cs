@@ -16,7 +16,7 @@ internal sealed partial class RaftNode
         else
         {
             _recovery.Replay(LastSequenceNr, message);
-            _eviction.EvictIfDue([]);
+            _eviction.EvictIfDue([], archived: null);
         }
     }
 

@@ -50,7 +50,7 @@ internal sealed class LogCompactor(
     /// <summary>Compacts the log if there is a new snapshot, or if followers no longer need the retained entries.</summary>
     /// <param name="followers">This server's followers; empty if it is not the leader.</param>
     /// <param name="archived">The index after which the log archive needs the entries; null if it needs none.</param>
-    public void CompactIfDue(ImmutableArray<FollowerActors> followers, long? archived = null)
+    public void CompactIfDue(ImmutableArray<FollowerActors> followers, long? archived)
     {
         // Do not compact while the state machine has no state: it may have to be rebuilt from an older snapshot and the
         // entries after it.

@@ -11,6 +11,9 @@ internal sealed class LogEviction(NodeState state, StateMachineProxy machine, Lo
     // Entries that nobody waits for may use this part of a group's share. A new leader sends them without a read.
     private const int IdleDivisor = 256;
 
+    // Entries that only the archiver waits for may use this part. During an outage of its store, more would be of no use.
+    private const int ArchiveDivisor = 8;
+
     private long _reportedBytes;
 
     public void Start() => cache.AddLogs(1);
@@ -23,17 +26,18 @@ internal sealed class LogEviction(NodeState state, StateMachineProxy machine, Lo
 
     /// <param name="followers">This server's followers; empty if it is not the leader.</param>
     /// <param name="archived">The index after which this server has yet to archive the entries; null if it archives none.</param>
-    public void EvictIfDue(ImmutableArray<FollowerActors> followers, long? archived = null)
+    public void EvictIfDue(ImmutableArray<FollowerActors> followers, long? archived)
     {
         var limit = state.Settings.Journal.CacheBytes;
         var share = limit / Math.Max(1, cache.Logs);
-        var needed = Math.Min(machine.LastApplied, archived ?? long.MaxValue);
+        var needed = machine.LastApplied;
         foreach (var follower in followers)
         {
             needed = Math.Min(needed, follower.Progress?.MatchIndex ?? 0);
         }
 
-        state.Log.Evict(needed, share / IdleDivisor);
+        state.Log.Evict(Math.Min(needed, archived ?? needed), share / IdleDivisor);
+        state.Log.Evict(needed, share / ArchiveDivisor);
 
         // A busy group may use what the others leave free.
         var free = limit - (cache.Bytes - _reportedBytes);

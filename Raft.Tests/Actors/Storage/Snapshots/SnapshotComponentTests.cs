@@ -2,6 +2,7 @@ using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Actors.Node;
 using static Raft.Tests.Infrastructure.LogBuilder;
@@ -91,11 +92,23 @@ public sealed class SnapshotComponentTests
         {
             CatchUpFrom = 4,
         };
-        _fixture.Compactor.CompactIfDue([follower]);
+        _fixture.Compactor.CompactIfDue([follower], archived: null);
         Assert.Equal(4, State.Log.BaseIndex);
-        _fixture.Compactor.CompactIfDue([]);
+        _fixture.Compactor.CompactIfDue([], archived: null);
         Assert.Equal(9, State.Log.BaseIndex);
         Assert.NotEqual(0, Effects.DeletedTo);
+    }
+
+    [Fact]
+    public void Archiver_that_is_behind_holds_only_an_eighth_of_the_log_cache()
+    {
+        var fixture = new NodeComponentFixture("journal.cache-bytes = 1MiB");
+        var eviction = new LogEviction(fixture.State, fixture.Machine, new LogCache());
+        fixture.ApplyUpTo(20_000);
+
+        eviction.EvictIfDue([], archived: 1);
+
+        Assert.InRange(fixture.State.Log.CachedBytes, 120 * 1024, 128 * 1024);
     }
 
     private StoredSnapshot BeginReceiving()

@@ -10,52 +10,101 @@ namespace Raft.Backups.Archiving;
 /// <param name="Skips">The skips that were committed when it was written. A skip follows its target, perhaps by hours.</param>
 internal sealed record ArchiveSegment(long PreviousTerm, ImmutableArray<LogEntry> Entries, ImmutableArray<SkippedEntry> Skips);
 
-/// <summary>The format of a segment: its length, a version, its key, its content and a CRC-32C.</summary>
+/// <summary>
+/// The format of a segment: a header block with its key, and then blocks of entries. A block is its length, a version, its
+/// content and a CRC-32C.
+/// </summary>
+/// <remarks>
+/// A segment has megabytes. Blocks keep its buffers small, because the shared pool would hold on to a buffer of each size for
+/// each thread that the archiver has run on.
+/// </remarks>
 internal static class SegmentFormat
 {
-    private const byte Version = 1;
+    private const byte Version = 2;
     private const int MinimumSkipSize = 3;
+    private const int BlockBytes = 60 * 1024;
 
-    // One entry may exceed a segment's usual size, but no entry can be replicated that is nearly this large.
-    private const int MaxBytes = 512 * 1024 * 1024;
+    // One entry may exceed a block's usual size, but no entry can be replicated that is nearly this large.
+    private const int MaxBlockBytes = 512 * 1024 * 1024;
 
     public static async Task WriteAsync(Stream output, string key, ArchiveSegment segment, CancellationToken cancellationToken)
     {
-        var content = Encode(key, segment);
-        var length = new byte[sizeof(int)];
-        BinaryPrimitives.WriteInt32LittleEndian(length, content.Memory.Length);
-        await output.WriteAsync(length, cancellationToken).ConfigureAwait(false);
-        await output.WriteAsync(content.Memory, cancellationToken).ConfigureAwait(false);
-
-        // After a failure the stream may still be reading the bytes, so they are left to the garbage collector.
-        content.Return();
+        await WriteBlockAsync(output, EncodeHeader(key, segment), cancellationToken).ConfigureAwait(false);
+        for (var start = 0; start < segment.Entries.Length;)
+        {
+            var entries = TakeBlock(segment.Entries, start);
+            await WriteBlockAsync(output, EncodeEntries(entries), cancellationToken).ConfigureAwait(false);
+            start += entries.Length;
+        }
     }
 
     /// <summary>Reads a segment, and returns it with the key under which it was written.</summary>
     /// <exception cref="InvalidDataException">It is damaged, or has another format.</exception>
     public static async Task<(string Key, ArchiveSegment Segment)> ReadAsync(Stream input, CancellationToken cancellationToken)
     {
-        var prefix = await ReadAsync(input, sizeof(int), cancellationToken).ConfigureAwait(false);
-        var length = BinaryPrimitives.ReadInt32LittleEndian(prefix);
-        if (length is <= 0 or > MaxBytes)
-        {
-            throw new InvalidDataException($"it is no segment of a log: it claims to have {length} bytes");
-        }
-
-        var content = await ReadAsync(input, length, cancellationToken).ConfigureAwait(false);
-        if (await input.ReadAsync(prefix, cancellationToken).ConfigureAwait(false) > 0)
-        {
-            throw new InvalidDataException("it has further bytes after its end");
-        }
-
         try
         {
-            return Decode(content);
+            var header = DecodeHeader(await ReadBlockAsync(input, cancellationToken).ConfigureAwait(false));
+            var entries = ImmutableArray.CreateBuilder<LogEntry>();
+            while (entries.Count < header.EntryCount)
+            {
+                var block = DecodeEntries(await ReadBlockAsync(input, cancellationToken).ConfigureAwait(false));
+                if (block.IsEmpty || (entries.Count > 0 && block[0].Index != entries[^1].Index + 1))
+                {
+                    throw new InvalidDataException("its entries are not consecutive");
+                }
+
+                entries.AddRange(block);
+            }
+
+            var hasMore = await input.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) > 0;
+            if (hasMore || entries.Count > header.EntryCount)
+            {
+                throw new InvalidDataException("it has further bytes after its end");
+            }
+
+            return (header.Key, new ArchiveSegment(header.PreviousTerm, entries.DrainToImmutable(), header.Skips));
         }
         catch (MalformedMessageException malformed)
         {
             throw new InvalidDataException(malformed.Message, malformed);
         }
+    }
+
+    private static ImmutableArray<LogEntry> TakeBlock(ImmutableArray<LogEntry> entries, int start)
+    {
+        var end = start + 1;
+        long bytes = entries[start].Size;
+        while (end < entries.Length && bytes + entries[end].Size <= BlockBytes)
+        {
+            bytes += entries[end].Size;
+            end++;
+        }
+
+        return entries[start..end];
+    }
+
+    private static async Task WriteBlockAsync(Stream output, PooledBytes block, CancellationToken cancellationToken)
+    {
+        var length = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(length, block.Memory.Length);
+        await output.WriteAsync(length, cancellationToken).ConfigureAwait(false);
+        await output.WriteAsync(block.Memory, cancellationToken).ConfigureAwait(false);
+
+        // After a failure the stream may still be reading the bytes, so they are left to the garbage collector.
+        block.Return();
+    }
+
+    private static async Task<byte[]> ReadBlockAsync(Stream input, CancellationToken cancellationToken)
+    {
+        var prefix = await ReadAsync(input, sizeof(int), cancellationToken).ConfigureAwait(false);
+        var length = BinaryPrimitives.ReadInt32LittleEndian(prefix);
+        if (length is <= 0 or > MaxBlockBytes)
+        {
+            throw new InvalidDataException($"it is no segment of a log: a block claims to have {length} bytes");
+        }
+
+        return await ReadAsync(input, length, cancellationToken).ConfigureAwait(false);
     }
 
     private static async Task<byte[]> ReadAsync(Stream input, int count, CancellationToken cancellationToken)
@@ -65,12 +114,13 @@ internal static class SegmentFormat
         return read == count ? bytes : throw new InvalidDataException("it is truncated");
     }
 
-    private static PooledBytes Encode(string key, ArchiveSegment segment)
+    private static PooledBytes EncodeHeader(string key, ArchiveSegment segment)
     {
-        var writer = new WireWriter(EntryFormat.SizeHint(segment.Entries) + 1024);
+        var writer = new WireWriter(sizeHint: 1024);
         writer.Byte(Version);
         writer.Text(key);
         writer.Index(segment.PreviousTerm);
+        writer.Index(segment.Entries.Length);
         writer.Index(segment.Skips.Length);
         foreach (var skip in segment.Skips)
         {
@@ -79,26 +129,49 @@ internal static class SegmentFormat
             writer.Index(skip.Term);
         }
 
-        EntryFormat.Write(ref writer, segment.Entries);
         writer.Checksum();
         return writer.ToPooled();
     }
 
-    private static (string Key, ArchiveSegment Segment) Decode(byte[] content)
+    private static Header DecodeHeader(byte[] block)
     {
-        var reader = new WireReader(content);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a segment of the log archive");
-        var body = reader.CheckedBody();
+        var body = OpenBlock(block);
         var key = body.Text();
         var previousTerm = body.Index();
+        var entryCount = body.Index();
         var skips = new SkippedEntry[body.Count(MinimumSkipSize)];
         for (var i = 0; i < skips.Length; i++)
         {
             skips[i] = new SkippedEntry(body.Index(), body.Index(), body.Index());
         }
 
-        var segment = new ArchiveSegment(previousTerm, EntryFormat.Read(ref body), [.. skips]);
         body.End();
-        return (key, segment);
+        return new Header(key, previousTerm, entryCount, [.. skips]);
     }
+
+    private static PooledBytes EncodeEntries(ImmutableArray<LogEntry> entries)
+    {
+        var writer = new WireWriter(EntryFormat.SizeHint(entries));
+        writer.Byte(Version);
+        EntryFormat.Write(ref writer, entries);
+        writer.Checksum();
+        return writer.ToPooled();
+    }
+
+    private static ImmutableArray<LogEntry> DecodeEntries(byte[] block)
+    {
+        var body = OpenBlock(block);
+        var entries = EntryFormat.Read(ref body);
+        body.End();
+        return entries;
+    }
+
+    private static WireReader OpenBlock(byte[] block)
+    {
+        var reader = new WireReader(block);
+        JournalFormat.CheckVersion(reader.Byte(), Version, "a segment of the log archive");
+        return reader.CheckedBody();
+    }
+
+    private sealed record Header(string Key, long PreviousTerm, long EntryCount, ImmutableArray<SkippedEntry> Skips);
 }
