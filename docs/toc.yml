@@ -2,10 +2,12 @@
   href: README.md
 - name: Guide
   items:
-  - name: Concepts and guarantees
-    href: guide/concepts.md
   - name: Tutorial
     href: guide/tutorial.md
+  - name: Concepts and guarantees
+    href: guide/concepts.md
+  - name: What to choose
+    href: guide/choosing.md
   - name: Raft in your Akka.Cluster
     href: guide/akka-cluster.md
   - name: State machines
