@@ -4,12 +4,12 @@ using static Raft.Tests.Documentation.CounterExample;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The README's web host. <c>ReadmeTests</c> checks that it matches the README, and runs it.</summary>
+/// <summary>The web host of docs/guide/hosting.md. <c>ReadmeTests</c> checks that it matches the page, and runs it.</summary>
 public static class HostedCounterExample
 {
     public static WebApplication Build(string[] args)
     {
-        // README.md: hosted
+        // docs/guide/hosting.md: hosted
         var builder = WebApplication.CreateBuilder(args);
         builder.Services.AddRaft(raft => raft
             .AddGroup<Counter>("counter")
@@ -20,7 +20,7 @@ public static class HostedCounterExample
         app.MapRaft();
         app.MapPost("/add/{number:int}", (int number, IRaftGroup counter) => counter.ApplyAsync(new Add(number)));
 
-        // README.md: end
+        // docs/guide/hosting.md: end
         return app;
     }
 }
