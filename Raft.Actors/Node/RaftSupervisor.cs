@@ -93,7 +93,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     {
         if (_environment.Changes is { } feed)
         {
-            // A poll may scan the whole feed, which takes too long for a turn.
+            // A poll may scan the whole feed. On the node's dispatcher, that would delay the other actors that share the thread.
             var props = ChangesActor.Props(feed, Settings.Watch).On(Settings.StateMachineDispatcher);
             _changes = Context.Watch(Context.ActorOf(props, ChangesActor.Name));
         }

@@ -179,7 +179,10 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     /// <summary>The index of the last entry that the leader has applied, by which the follower measures its lag.</summary>
     public long LeaderApplied { get; init; }
 
-    /// <summary>The lowest <see cref="ReleaseFitness.Findings"/> of a member that can serve; 0 while it is unknown.</summary>
+    /// <summary>
+    /// The lowest number of stored items that any serving member's release cannot use (<see cref="ReleaseFitness.Findings"/>); 0
+    /// while it is unknown. A follower compares its own number with it, to decide whether it may become ready.
+    /// </summary>
     public long FewestFindings { get; init; }
 }
 

@@ -1,11 +1,17 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>Identifies a link in a group's chain of transactions (docs/internals/architecture.md, The seam).</summary>
+/// <summary>
+/// Identifies a transaction. Each transaction also carries the ID of its predecessor, and is applied only directly after that one
+/// (docs/internals/architecture.md, The chain of transactions).
+/// </summary>
 /// <param name="Term">The term of the leader that evaluated the transaction.</param>
 /// <param name="Counter">A number that this leader never uses again, also if the transaction is discarded.</param>
 internal readonly record struct TransactionId(long Term, long Counter)
 {
-    /// <summary>Returns the head after an entry that changes the state outside of a transaction. No leader has term 0.</summary>
+    /// <summary>
+    /// Returns the ID that counts as the last applied transaction after an entry has changed the state in another way, such as a
+    /// restore. No leader has term 0, so no transaction that was evaluated before that entry names this ID as its predecessor.
+    /// </summary>
     public static TransactionId OfEntry(long index) => new(0, index);
 }
 

@@ -3,8 +3,10 @@ using MessagePack;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Makes every replica keep a view of its state at one log index, so that a copy can be confirmed by their hashes
-/// (docs/internals/recovery.md, Recovery). The response is <see cref="StateWitnessed"/>.
+/// Asks the leader to append a <i>witness entry</i>, at which every replica keeps a read-only view of its state. A backup or a
+/// slot move copies the state of one server, which may be damaged. The copy is <i>confirmed</i> if a majority of the voters'
+/// views have the same hash as its source (docs/internals/recovery.md, Confirmation). The response is
+/// <see cref="StateWitnessed"/>.
 /// </summary>
 /// <param name="Selection">The part of the state that is copied; see <see cref="OpenExport.Selection"/>.</param>
 internal sealed record WitnessState(ReadOnlyMemory<byte> Selection) : IRaftRequest
@@ -28,7 +30,9 @@ internal sealed record StateWitnessed(long Index, long Term, Configuration Confi
 /// </summary>
 internal sealed record ReadWitness(long Index) : IRaftRequest;
 
-/// <summary>One replica's part in a confirmation.</summary>
+/// <summary>
+/// One replica's response to <see cref="ReadWitness"/>: the hash of its view, and the facts that decide whether it counts.
+/// </summary>
 /// <param name="Journal">The identity of the replica's journal.</param>
 /// <param name="IsCopy">See <see cref="ReplicaCheck.IsCopy"/>.</param>
 /// <param name="IsDisputed">Whether the last consistency check before the view found no majority.</param>

@@ -223,7 +223,8 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         }
         catch (StateDamagedException damage)
         {
-            // The layer then stops, and the chain refuses its commands, which their clients retry on the next leader.
+            // Once the state is isolated, the second call stops the layer's work and refuses the commands that wait for their
+            // handlers. Their clients retry them on the next leader.
             IsolateDamaged(damage.Message);
             FollowUp();
         }

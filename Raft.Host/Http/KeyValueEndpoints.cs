@@ -11,7 +11,9 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
     /// <summary>The internal route of every request for a key. It does not contain the key itself.</summary>
     public const string KeyRoute = "/kv/key";
 
-    /// <summary>The header with the log index of the entry that wrote the value.</summary>
+    /// <summary>
+    /// The header with the key's version, which is the revision of its last write. Despite the name, it is not a log index.
+    /// </summary>
     public const string IndexHeader = "X-Raft-Index";
 
     /// <summary>The header with the applied index of the replica that served the read.</summary>

@@ -9,7 +9,8 @@ namespace Raft.Hosting;
 /// <item><c>live</c> is unhealthy if only a restart of the process can help. It does not depend on a quorum.</item>
 /// <item><c>ready</c> is unhealthy while the server cannot serve requests or has no known leader.</item>
 /// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c>, <c>integrity</c>, <c>quota</c>, <c>outbox</c>,
-/// <c>handlers</c>, <c>backup</c> and <c>members</c> are degraded when a problem needs an operator's attention.</item>
+/// <c>handlers</c>, <c>backup</c>, <c>archive</c> and <c>members</c> are degraded when a problem needs an operator's
+/// attention.</item>
 /// </list>
 /// </summary>
 /// <remarks>The servers themselves decide whether a replica lags or is blocked, by the settings in <c>raft.health</c>.</remarks>

@@ -13,9 +13,10 @@ internal sealed class RuntimeSettings
     /// <summary>The name of the Raft section in the host's configuration.</summary>
     public const string SectionName = "Raft";
 
-    // Dead letters and lost connections are normal in a Raft group, so Akka's logging of them is disabled. Raft logs them
-    // itself when they matter. Akka.Remote's actors stay out of turns: an endpoint serializes its whole buffer in one run,
-    // which would keep the scheduler's thread, or a connection's, from the heartbeats.
+    // Dead letters and lost connections are normal in a Raft group, so Akka's logging of them is disabled. Raft logs them itself
+    // when they matter. Akka.Remote's actors get dedicated threads, instead of running on the sender's thread as Raft's actors
+    // may. An endpoint serializes its whole buffer in one run. On the scheduler's thread or a connection's, that would delay the
+    // heartbeats.
     private const string OwnSystemDefaults = """
         akka {
           log-dead-letters = off

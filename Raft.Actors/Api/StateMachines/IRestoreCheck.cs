@@ -1,8 +1,9 @@
 namespace Raft;
 
 /// <summary>
-/// A restore of the library that can tell whether this release could use the restored state. A replica must load any snapshot of
-/// its own group, so only an operator's restore asks, before it is committed.
+/// Lets one of the library's own state machines report whether this release could use a state that is being restored. It is
+/// called only for an operator's restore, before that is committed. A snapshot of the replica's own group is not checked this
+/// way, because the replica must load it in any case.
 /// </summary>
 internal interface IRestoreCheck
 {

@@ -21,7 +21,7 @@ internal sealed class StateMachineProxy(
     private bool _hasQueriedVersion;
     private TimeSpan _loadStartedAt;
 
-    // The last command that this server has passed on for a response.
+    // The index of the last command that this server has sent to its state machine with a client waiting for the result.
     private long _lastRespondedCommand;
 
     // The last index of the log with which the node started.

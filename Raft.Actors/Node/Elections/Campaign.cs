@@ -28,8 +28,9 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
     public TimeSpan TimerLag => -_timer.Remaining(state.Now);
 
     /// <summary>
-    /// This server's turn to campaign when all followers lose the leader at once. Of two, one yields to the other
-    /// (<see cref="VotingRule.ShouldYield"/>); more would often split the vote.
+    /// Staggers the campaigns when all followers lose their connection to the leader at once: this server campaigns early only
+    /// once its attempts to reconnect have reached this number. With up to three voters it is 0, because one of two candidates
+    /// yields to the other (<see cref="VotingRule.ShouldYield"/>). More candidates at once would often split the vote.
     /// </summary>
     public int Rank => state.Configuration.Voters.Length <= 3
         ? 0

@@ -26,8 +26,9 @@ internal readonly record struct Eligibility(Impairments Impairments)
     public bool MayCampaign => !Has(PreventCampaigning);
 
     /// <summary>
-    /// Whether the server may stay the leader. One that may not still campaigns, after the others have had their turn: it may
-    /// have the longest log among the live voters, so that no other can win. It then brings a voter up to date, and transfers.
+    /// Whether the server may stay the leader. A server that may not still campaigns, but later than the others. It may have the
+    /// longest log among the live voters, in which case no other server can win. If it wins, it brings another voter up to date,
+    /// and transfers the leadership to that voter.
     /// </summary>
     public bool MayLead => !Has(PreventLeading);
 

@@ -6,9 +6,14 @@ using Raft.Actors.StateMachine.Replica.Messages;
 namespace Raft.Actors.Node.Health;
 
 /// <summary>
-/// Decides whether the data check keeps this server from becoming ready (docs/guide/releases.md). It does while it runs, and
-/// while another member has fewer findings, so a rolling deploy stops at its first server. Some member has the fewest, an
-/// admitted release stays admitted, and one that has served is always admitted, so bad data never makes all servers unready.
+/// Decides whether the data check keeps this server from becoming ready (docs/guide/releases.md). The check counts the stored
+/// items that the server's release cannot use, its <i>findings</i>. The server stays unready while the check runs, and while
+/// another member has fewer findings. A rolling deploy of a bad release therefore stops at its first server. Once the check lets
+/// the server become ready, the release is <i>admitted</i>.
+/// <para>
+/// Bad data alone never makes all servers unready: some member has the fewest findings, an admitted release stays admitted, and a
+/// release that has served before is always admitted.
+/// </para>
 /// </summary>
 internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, StateMachineProxy machine)
 {
@@ -22,7 +27,7 @@ internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, Sta
 
     public ReleaseFitness? Fitness => Result?.Fitness;
 
-    /// <summary>Whether the server is not ready because of a finding.</summary>
+    /// <summary>Whether the server is not ready because its release cannot use some of the data.</summary>
     public bool IsRefused => !IsAdmitted && Fitness?.Findings > 0;
 
     /// <inheritdoc cref="RaftStatus.IsReleaseUnproven"/>
@@ -61,7 +66,7 @@ internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, Sta
         AdmitUpTo(fewestFindings: 0);
     }
 
-    /// <summary>Admits the release unless another member's fits the data better.</summary>
+    /// <summary>Admits the release, unless another member's release can use more of the data.</summary>
     /// <param name="fewestFindings">The findings of the best member, as the leader announces them.</param>
     public void CompareWith(long fewestFindings)
     {

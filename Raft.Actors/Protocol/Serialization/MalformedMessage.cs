@@ -20,7 +20,9 @@ internal sealed class MalformedMessageLog(ActorSystem? system)
     /// <summary>Logs a malformed message, subject to the rate limit, and returns the placeholder.</summary>
     /// <param name="manifest">The manifest that the message claims.</param>
     /// <param name="reason">The deserialization error.</param>
-    /// <param name="sender">The sender's UTF-8 path; empty if it is unknown, because Akka.Remote tells no serializer.</param>
+    /// <param name="sender">
+    /// The sender's UTF-8 path; empty if it is unknown, as Akka.Remote does not give it to serializers.
+    /// </param>
     public MalformedMessage Report(string manifest, string reason, ReadOnlySpan<byte> sender)
     {
         // A sender can invent any number of unknown manifests, so they all share one rate limit key.

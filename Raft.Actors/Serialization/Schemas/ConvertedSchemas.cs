@@ -4,8 +4,9 @@ using Raft.Actors.Serialization.Json;
 namespace Raft.Actors.Serialization.Schemas;
 
 /// <summary>
-/// Describes the values that an application's converter writes. Its output is unknown, so the schema has its name, and the data
-/// from which it writes: the same converter may misread a renumbered enum or a moved field, or round to a narrower number.
+/// Describes the values that an application's converter writes. The converter's output is unknown, so the schema records the
+/// converter's name and the fields of the converted type. The fields matter because even an unchanged converter may misread
+/// stored values after an enum was renumbered, a field was moved, or a number's type became narrower.
 /// </summary>
 internal sealed class ConvertedSchemas
 {

@@ -217,8 +217,9 @@ internal sealed class JsonSchemas
     }
 
     /// <summary>
-    /// The name of a type that wraps one value is all that tells it from others. A row's own class has its table's name for that,
-    /// and a migration renames it.
+    /// Returns whether a type is a typed ID, such as <c>OrderId</c>. Such a type wraps one value, so only its name distinguishes
+    /// it from other IDs. A row's own class counts only if its name ends in <c>Id</c>: its table's name identifies it, and a
+    /// migration renames the class.
     /// </summary>
     private bool IsTypedId(Type type, List<JsonPropertyInfo> properties) =>
         properties is [var only] && JsonContract.SimpleTypes.Contains(only.PropertyType)

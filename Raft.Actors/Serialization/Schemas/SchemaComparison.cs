@@ -262,7 +262,7 @@ internal sealed class SchemaComparison
                 + $"Give it another stored name with [PayloadName], or take them back with [PayloadName(\"{member.Name}\")]";
         }
 
-        // Another type explains another format, and is reported in its turn.
+        // Compare formats only where the type is the same. A changed type also changes the format, and is reported separately.
         return FindFirst(stored.Where(old => IsSameType(member.Type, old.Type)), old => CompareFormats(path, member, old));
     }
 

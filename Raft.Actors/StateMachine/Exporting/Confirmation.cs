@@ -2,7 +2,7 @@ using Raft.Actors.StateMachine.Verifying;
 
 namespace Raft.Actors.StateMachine.Exporting;
 
-/// <summary>Whether a copy of a state may be passed on as good.</summary>
+/// <summary>The result of comparing a copy of a state, such as a backup, with the states of the replicas.</summary>
 internal enum CopyVerdict
 {
     /// <summary>A majority of the voters has the copied state.</summary>
@@ -18,7 +18,10 @@ internal enum CopyVerdict
     NoMajority,
 }
 
-/// <summary>The replicas' reports on one <see cref="EntryKind.Witness"/> entry, and what follows for a copy.</summary>
+/// <summary>
+/// Collects the hashes that the replicas report for their states at one <see cref="EntryKind.Witness"/> entry, and decides from
+/// them whether a copy that was taken at that entry matches the majority.
+/// </summary>
 internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVerificationNeeded
 {
     public const string NotHashableReason =
@@ -43,8 +46,8 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
     public bool HasResponseOf(ServerId server) => Responses.Exists(one => one.Server == server);
 
     /// <summary>
-    /// Returns the hash of a server's state. One that has lost its disk since the entry applies that entry again, but to another
-    /// state than it has exported.
+    /// Returns the hash that a server has reported; null if there is none, or if the server has lost its disk since the entry.
+    /// Such a server applies the entry again, but its hash is not that of the state which it exported.
     /// </summary>
     public StateHash? HashOf(ServerId server) =>
         Responses.Find(one => one.Server == server).Response is WitnessReport report

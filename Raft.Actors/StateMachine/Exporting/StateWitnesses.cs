@@ -6,7 +6,10 @@ using Raft.Actors.StateMachine.Replica.Workers;
 
 namespace Raft.Actors.StateMachine.Exporting;
 
-/// <summary>Keeps the views by which this replica confirms copies, each in a <see cref="ConfirmationHashActor"/>.</summary>
+/// <summary>
+/// Keeps a view of this replica's state at each recent witness entry (see <see cref="WitnessState"/>), so that its hash can be
+/// compared with that of a backup or a moved slot. Each view is held by a <see cref="ConfirmationHashActor"/>.
+/// </summary>
 internal sealed class StateWitnesses(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, BackgroundReaders readers,
     StateExports exports)

@@ -7,7 +7,10 @@ namespace Raft.Actors.StateMachine.Proposing;
 internal readonly record struct PendingTransaction(
     TransactionId Id, CommandSession? Session, int ResultBytes, int Bytes, IDisposable Writes);
 
-/// <summary>The end of the chain that is not applied yet. The next command builds on it, and waits for no commit.</summary>
+/// <summary>
+/// The transactions that the leader has evaluated, but not yet applied. The next command sees their writes, so it does not have
+/// to wait for their commit.
+/// </summary>
 internal sealed class PendingTransactions
 {
     private readonly Queue<PendingTransaction> _queue = new();
@@ -32,7 +35,7 @@ internal sealed class PendingTransactions
         Bytes += transaction.Bytes;
     }
 
-    /// <summary>Forgets the transactions up to the group's head, which are now applied.</summary>
+    /// <summary>Forgets the transactions up to and including <paramref name="head"/>, the last one that was applied.</summary>
     public void RemoveUpTo(TransactionId head)
     {
         while (_queue.TryPeek(out var first) && first.Id.Term == head.Term && first.Id.Counter <= head.Counter)

@@ -6,12 +6,22 @@ using Raft.Actors.StateMachine.Replica.Workers;
 namespace Raft.Actors.StateMachine.Proposing;
 
 /// <summary>
-/// Orders the leader's admitted commands for their evaluation (docs/internals/architecture.md, The seam). Each transaction names
-/// its predecessor, and replicas apply only an unbroken chain, so a wrong guess here costs retries, but never a wrong state.
+/// Passes the leader's admitted commands to their handlers in order, and returns the resulting transactions to the node
+/// (docs/internals/architecture.md, The seam).
+/// <para>
+/// The leader evaluates a command without waiting for the previous transaction to commit, so the command sees writes that may
+/// never be applied. Each transaction therefore names its predecessor, which links the transactions into a <i>chain</i>. A
+/// replica applies a transaction only if its predecessor is the last one applied, the chain's <i>head</i>. If one transaction is
+/// rejected, those that built on it are rejected too, and their clients retry.
+/// </para>
+/// <para>
+/// When the pending transactions cannot be relied on, as after a rejection, the chain <i>drains</i>: it evaluates nothing until
+/// all that it has emitted is applied, and then discards them.
+/// </para>
 /// </summary>
 internal sealed class TransactionChain(ReplicaContext replica, StateCondition condition, AppliedState state) : ITransactionChain
 {
-    // Committed entries and queries get their turn between two batches.
+    // Commands are evaluated in batches, so that committed entries can be applied and queries can run in between.
     private const int MaxBatchSize = 256;
     private const long UnknownIndex = long.MaxValue;
 
@@ -134,7 +144,8 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
     {
         if ((condition.Fault?.Cause.Message ?? condition.Isolation?.Reason) is { } reason)
         {
-            // What an untrusted state computes would reach all replicas, and no comparison would find it.
+            // This state is damaged or in doubt. All replicas would store the same wrong rows that a handler computes from it, so
+            // no consistency check could detect them.
             _output.AddRange(_queue.Select(_ => new EvaluatedProposal(Refusal: new Unavailable(reason))));
             _queue.Clear();
         }
@@ -167,7 +178,10 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
         return now >= _batchEnd || _output.Count >= MaxBatchSize;
     }
 
-    /// <summary>Gives a proposal its position in the chain, or completes it and returns null if it needs no evaluation.</summary>
+    /// <summary>
+    /// Assigns a transaction ID and a predecessor to a proposal. If no handler has to run for the proposal, completes it instead
+    /// and returns null.
+    /// </summary>
     private ChainedCommand? Link(AdmittedProposal proposal)
     {
         var route = GetRoute(proposal);
@@ -192,7 +206,10 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
         return new ChainedCommand(proposal, CurrentId, _pending.Last ?? sessions.Head, timestamp, logTime);
     }
 
-    /// <summary>A command may have waited behind a slow handler, and its delays must not count that time.</summary>
+    /// <summary>
+    /// Returns a command's timestamp: that of its admission, plus the time that it has waited since, for example behind a slow
+    /// handler. Otherwise a delay that the command schedules would be shortened by that wait.
+    /// </summary>
     private long ReadLogClock(AdmittedProposal proposal)
     {
         var waited = _clock.HighResMonotonicClock - proposal.AdmittedAt;

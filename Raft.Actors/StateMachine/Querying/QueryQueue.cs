@@ -55,7 +55,10 @@ internal sealed class QueryQueue
         Count++;
     }
 
-    /// <summary>Removes the next query. If it has expired, its flow keeps its turn.</summary>
+    /// <summary>
+    /// Removes the next query. An expired query costs no work, so the next one is then of the same process and type, if one
+    /// waits.
+    /// </summary>
     public QueuedQuery Dequeue(TimeSpan now)
     {
         var queries = _flows[_order.Peek()];

@@ -210,7 +210,10 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    /// <summary>Sends the collected responses. They are collected because no query may run while a turn is open.</summary>
+    /// <summary>
+    /// Sends the collected responses in one <see cref="Turn"/>, which flushes each connection only once. They are collected
+    /// first, because a query may block, and nothing may block while a turn is open.
+    /// </summary>
     private void SendQueryResponses()
     {
         using var turn = Turn.Begin();

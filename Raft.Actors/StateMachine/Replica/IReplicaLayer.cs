@@ -17,8 +17,9 @@ internal interface IReplicaLayerFactory
 }
 
 /// <summary>
-/// The seam between Raft and a state machine whose commands run on the leader only (docs/internals/architecture.md, The seam).
-/// Only the state machine's actor calls it. The layer reports its fitness to the node as <see cref="DataChecked"/>.
+/// The interface between the Raft core and a state machine whose commands run on the leader only, such as a typed state machine
+/// (docs/internals/architecture.md, The seam). Its implementation is called the <i>layer</i>. Only the state machine's actor
+/// calls it. The layer reports whether this build can use the stored data by sending <see cref="DataChecked"/> to the node.
 /// </summary>
 internal interface IReplicaLayer : IDisposable
 {
@@ -28,7 +29,9 @@ internal interface IReplicaLayer : IDisposable
     /// <summary>Returns a command's route. It depends only on the arguments, because every replica must agree on it.</summary>
     CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions);
 
-    /// <summary>Evaluates the chain's next commands to the data of their entries.</summary>
+    /// <summary>
+    /// Runs the handlers of the next waiting commands, and gives each resulting transaction back to <paramref name="chain"/>.
+    /// </summary>
     /// <exception cref="StateDamagedException">The state is damaged. The current command is not decided.</exception>
     void Evaluate(ITransactionChain chain);
 

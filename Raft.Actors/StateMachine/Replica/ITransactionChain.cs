@@ -18,7 +18,7 @@ internal enum CommandRoute
     AppendAndDrain,
 }
 
-/// <summary>A command that its session admits, with its position in the chain.</summary>
+/// <summary>A command that is ready for its handler, with the ID and the predecessor that its transaction will have.</summary>
 /// <param name="Proposal">The command.</param>
 /// <param name="Id">The ID of its transaction.</param>
 /// <param name="Predecessor">The last transaction whose writes it must see.</param>

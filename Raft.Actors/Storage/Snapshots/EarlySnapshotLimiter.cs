@@ -1,8 +1,8 @@
 namespace Raft.Actors.Storage.Snapshots;
 
 /// <summary>
-/// Lets the groups of a process take their early snapshots one at a time. They reach the reserve of a shared disk together,
-/// and each would count on the same free space.
+/// Lets only one group of a process at a time take an early snapshot because disk space is low. Groups that share a disk run low
+/// together, and each would otherwise count on the same free space. A group's permission to take its snapshot is its <i>turn</i>.
 /// </summary>
 internal sealed class EarlySnapshotLimiter
 {

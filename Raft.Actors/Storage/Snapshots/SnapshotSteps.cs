@@ -20,7 +20,10 @@ internal sealed record ViewTaken(
     IStateMachineSnapshot? Replacement,
     IStateMachineSnapshot? View)
 {
-    /// <summary>Disposes a view that will not be written. It is the application's code, so it never runs in a turn.</summary>
+    /// <summary>
+    /// Disposes a view that will not be written. That runs the application's code, which may block. So it moves to the thread
+    /// pool if this thread is running Raft's actors (a <see cref="Turn"/>).
+    /// </summary>
     public void Discard(ILoggingAdapter logger)
     {
         if (Turn.Current is not null)

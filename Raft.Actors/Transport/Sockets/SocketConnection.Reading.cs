@@ -118,8 +118,8 @@ internal sealed partial class SocketConnection
     }
 
     /// <summary>
-    /// Delivers all complete frames in one turn, so that a node handles its frames in one mailbox run and persists their
-    /// entries in one write.
+    /// Delivers all complete frames before any of Raft's actors runs on this thread (one <see cref="Turn"/>). A node thus handles
+    /// its frames in one mailbox run, and persists their entries in one write.
     /// </summary>
     private void OnBytesRead(int read, IHandleEventListener listener)
     {

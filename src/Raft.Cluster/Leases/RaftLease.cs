@@ -24,7 +24,8 @@ public sealed class RaftLease : Lease
     private readonly DowningArbiter? _arbiter;
     private readonly LeaseUsers? _users;
 
-    // Acquisitions take turns. A release does not wait for its turn: it takes effect under the lock, within the call.
+    // Lets one acquisition run at a time. A release does not wait for this mutex: it takes effect under _lock, before the call
+    // returns.
     private readonly SemaphoreSlim _mutex = new(1);
     private readonly Lock _lock = new();
     private volatile HeldLease? _held;

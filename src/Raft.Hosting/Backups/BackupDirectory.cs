@@ -82,7 +82,8 @@ internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<st
             return;
         }
 
-        // Older backups that cannot be read, as after a change of the key, may be intact, so they expire only in their turn.
+        // An older backup that cannot be read, for example after a change of the encryption key, may be intact. So it counts as
+        // one of the backups to keep, and is deleted only when it is too old.
         var counted = files.Where(file => MayBeValid(file) || (IsUndecided(file) && file.Time < newest.Time));
         var oldestKept = counted.Take(keep).Last();
 
@@ -138,7 +139,8 @@ internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<st
                 return shared.Count == 0 || shared.Exists(group => identities[group.Name] != group.Identity);
             }
 
-            // A new cluster may lack its predecessor's key, so here only the name can tell.
+            // A new cluster may lack the encryption key of the earlier one. The manifest is then unreadable, and only the suffix
+            // of the file's name shows which cluster wrote the backup.
             if (!verdict.IsDecided)
             {
                 return file.Suffix != _suffix;

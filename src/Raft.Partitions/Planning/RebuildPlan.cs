@@ -12,7 +12,7 @@ internal sealed class RebuildPlan
     private readonly int _unclaimed;
     private readonly long _fence;
 
-    /// <summary>Assigns the slots that a partition claims.</summary>
+    /// <summary>Assigns each slot to a partition, based on the slots that the partitions themselves report to hold.</summary>
     /// <param name="map">The map that is being rebuilt.</param>
     /// <param name="claims">The responses of the partitions that have a leader.</param>
     public RebuildPlan(PartitionMap map, IReadOnlyDictionary<int, Ownership> claims)

@@ -17,7 +17,8 @@ internal sealed partial class PartitionMachine : IBackupSource
     {
         if (selection.Span.SequenceEqual(SlotImage.FrozenSlots.Span))
         {
-            // The move was concluded before its witness entry, and a view of no slots confirms no copy.
+            // If no slots are frozen, the move ended before the entry at which the replicas compare their hashes. The view is
+            // then empty, so its hash cannot confirm a copy of the slots.
             return SnapshotOf(_frozen ?? new Frozen(0, [], 0, 0, 0));
         }
 

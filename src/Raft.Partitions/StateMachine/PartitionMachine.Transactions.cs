@@ -7,8 +7,9 @@ using Raft.Tables.Transactions;
 namespace Raft.Partitions.StateMachine;
 
 /// <summary>
-/// Routes transactions to the slots of a typed state machine. All slots share the partition's chain, and every command that may
-/// change their owner ends it, so a transaction is applied to the slot on which it was evaluated.
+/// Routes transactions to the slots of a typed state machine. A slot may move away between the evaluation of a transaction and
+/// its commit. So all slots share one sequence of transactions, and a command that may change a slot's owner invalidates those
+/// that are still pending. A transaction is therefore applied only to the slot on which it was evaluated.
 /// </summary>
 internal sealed partial class PartitionMachine : ITypedSlots
 {

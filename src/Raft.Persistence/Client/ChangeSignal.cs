@@ -49,7 +49,8 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private int _waitingQueries;
     private bool _isProbing;
 
-    // The rounds that need no probe, which would wake a quiescent group. Anything but an uneventful poll ends them.
+    // The number of periodic probes that are still to be skipped. A probe would wake a quiescent group, so most are skipped while
+    // nothing happens. Anything other than a long poll that ends without a change resets this to 0.
     private int _quietRounds;
     private bool _isClosed;
 

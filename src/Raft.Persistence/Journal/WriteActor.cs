@@ -18,9 +18,9 @@ internal sealed record Recovered(IActorRef Actor, string Entity, long SnapshotNu
 
 /// <summary>
 /// Batches writes, sends them to their groups and responds to the persistent actors. Each entity has one write in flight at a
-/// time. Whenever a group is below its limit of batches in flight, all its ready writes are sent as one command, so a lone
-/// write goes out immediately and concurrent writes share a commit. The actor runs no application code, because it runs in
-/// the turn that delivers a response.
+/// time. Whenever a group is below its limit of batches in flight, all its ready writes are sent as one command, so a lone write
+/// goes out immediately and concurrent writes share a commit. The actor runs no application code, because it runs on the thread
+/// that delivers a response, which must not block.
 /// </summary>
 internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 {

@@ -11,7 +11,10 @@ internal sealed record AttemptRecord(int Version, int Attempts, int Unfinished, 
     /// <summary>The number of unfinished attempts after which a handler is presumed to kill its process.</summary>
     public const int MaxUnfinished = 2;
 
-    /// <summary>The number of fatal messages or timers after which the others of their handler are held back.</summary>
+    /// <summary>
+    /// The number of one handler's messages or timers that may be parked for crashing the process (see <see cref="IsFatal"/>)
+    /// before its other messages or timers are held back.
+    /// </summary>
     public const int MaxFatalPerHandler = 3;
 
     public const string FatalError = "one leader after another was lost while its handler ran, so it may crash its process, for "
@@ -22,7 +25,10 @@ internal sealed record AttemptRecord(int Version, int Attempts, int Unfinished, 
 
     public static readonly AttemptRecord None = new(0, 0, 0, false, null);
 
-    /// <summary>Whether it was parked because leaders were lost.</summary>
+    /// <summary>
+    /// Whether the message or timer was parked because its attempts began but never ended, so that its handler is presumed to
+    /// crash the process.
+    /// </summary>
     public bool IsFatal => IsParked && Unfinished >= MaxUnfinished;
 
     public AttemptRecord WithError(string error) => this with { LastError = Truncate(error, MaxErrorLength) };

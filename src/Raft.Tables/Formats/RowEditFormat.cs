@@ -51,7 +51,9 @@ internal static class RowEditFormat
 
     private const int MinimumEditSize = 4;
 
-    /// <summary>Returns whether a command edits rows, and has values. Only one with a mark can have them.</summary>
+    /// <summary>
+    /// Returns whether a command is a row edit that writes values, and does not only delete. Its second byte says so.
+    /// </summary>
     public static bool MayAddData(ReadOnlySpan<byte> command) => command is [Tag, 1, ..];
 
     public static byte[] Write(IReadOnlyCollection<RowEdit> edits, RowEditOptions options)

@@ -11,8 +11,9 @@ internal sealed record TracedRow(int? Slot, ReadOnlyMemory<byte> Extensions, byt
 internal sealed record ChainPosition(string Group, long Index, TransactionId Head);
 
 /// <summary>
-/// Finds a row's changes in one page of the log, the newest first. The log also holds transactions that were committed and then
-/// rejected, so this follows the chain of predecessors from the last applied one.
+/// Finds a row's changes in one page of the log, the newest first. The log also holds transactions that were committed, but
+/// rejected instead of applied. To skip them, the scan starts at the last applied transaction, and goes from each transaction to
+/// the one that it names as its predecessor.
 /// </summary>
 internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] rows, int firstSlot, PageBuilder page)
 {

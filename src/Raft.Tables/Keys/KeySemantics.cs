@@ -77,7 +77,10 @@ internal static class KeySemantics
         return valid;
     }
 
-    /// <summary>A generated ID may pass on its string's order, which depends on the culture. It sorts by code point.</summary>
+    /// <summary>
+    /// Returns whether a key type defines an order of its own. A generated ID that wraps a string does not count: it may only
+    /// forward the string's comparison, which depends on the culture. Such keys are sorted by code point.
+    /// </summary>
     private static bool HasOwnOrder(KeyCodec codec) =>
         (codec.Type.IsAssignableTo(typeof(IComparable))
             || codec.Type.IsAssignableTo(typeof(IComparable<>).MakeGenericType(codec.Type)))

@@ -21,7 +21,9 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes,
     /// <summary>The number of calls that have not returned.</summary>
     public int Running { get; private set; }
 
-    /// <summary>Logs the start of an attempt, because a handler that kills its process leaves no other trace.</summary>
+    /// <summary>
+    /// Proposes a claim: a log record that an attempt has begun. A handler that crashes the process leaves no other trace.
+    /// </summary>
     public void Claim(DeliveryAttempt attempt)
     {
         var before = attempt.Message.Record;
@@ -34,7 +36,10 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes,
         }
     }
 
-    /// <summary>Withdraws a claim, so that an interruption for another reason is not held against the message.</summary>
+    /// <summary>
+    /// Takes back the record that an attempt has begun. The attempt was interrupted for a harmless reason, such as a leadership
+    /// transfer, so the next leader must not suspect the message of a crash.
+    /// </summary>
     public void WithdrawClaim(DeliveryAttempt attempt)
     {
         var unfinished = attempt.Message.Record.Unfinished;

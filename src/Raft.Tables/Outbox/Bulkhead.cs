@@ -5,7 +5,7 @@ namespace Raft.Tables.Outbox;
 
 internal enum QueueKind
 {
-    /// <summary>Attempts that follow one during which a leader was lost.</summary>
+    /// <summary>Attempts whose previous attempt never ended, so that their message may have crashed a leader.</summary>
     Suspect,
 
     /// <summary>First attempts of the keys whose last message was delivered recently.</summary>
@@ -19,8 +19,9 @@ internal enum QueueKind
 }
 
 /// <summary>
-/// Shares one handler's concurrency among its messages. Handlers share nothing, so a slow service delays no other. Within one,
-/// the queue with the fewest running attempts is served next, so no backlog of stuck keys displaces the keys that work.
+/// Limits how many messages one outbox handler processes at a time, and chooses the next one. Each handler has its own limit, so
+/// a slow service delays no other handler. A handler's attempts wait in one queue per <see cref="QueueKind"/>, and the queue with
+/// the fewest running attempts is served next. A backlog of failing keys therefore cannot crowd out the keys that work.
 /// </summary>
 internal sealed class Bulkhead(OutboxSettings policy)
 {
@@ -53,7 +54,7 @@ internal sealed class Bulkhead(OutboxSettings policy)
     /// <summary>The number of its messages with an outcome that is not applied yet.</summary>
     public int Unconfirmed { get; set; }
 
-    /// <summary>The number of its messages that were parked because leaders were lost.</summary>
+    /// <summary>The number of this handler's messages that were parked because they are presumed to crash the process.</summary>
     public int Fatal { get; set; }
 
     public bool HasWaiting => Array.Exists(_queues, static queue => queue.Waiting.Count > 0);
@@ -95,7 +96,7 @@ internal sealed class Bulkhead(OutboxSettings policy)
             return null;
         }
 
-        // While the old keys fail, a new one must not wait until each of them has had its timeout.
+        // First attempts are failing, so take the newest. Otherwise a new key would wait until each older key has timed out.
         var isNewestFirst = chosen == this[QueueKind.Unknown] && chosen.IsFailing;
         var attempt = isNewestFirst ? chosen.Waiting.Max! : chosen.Waiting.Min!;
         chosen.Waiting.Remove(attempt);
@@ -123,8 +124,8 @@ internal sealed class Bulkhead(OutboxSettings policy)
     }
 
     /// <summary>
-    /// Records a failure. A failed retry counts against the retries' share until <see cref="EndCoolDown"/>, or thousands that
-    /// fail at once would take the CPU and the log from the others.
+    /// Records a failure. Retries may use only a part of the handler's concurrency, and a failed retry keeps its part until
+    /// <see cref="EndCoolDown"/>. Otherwise thousands of retries that fail immediately would use up the CPU and the log.
     /// </summary>
     public void OnFailed(DeliveryAttempt attempt)
     {

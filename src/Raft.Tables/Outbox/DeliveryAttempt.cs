@@ -18,7 +18,10 @@ internal enum AttemptState
     /// <summary>It waits in a queue of its bulkhead.</summary>
     Ready,
 
-    /// <summary>It has its share of the concurrency, and waits until its start is in the log.</summary>
+    /// <summary>
+    /// It counts toward its handler's concurrency, and waits until its claim is applied, if it needs one. A claim is the log's
+    /// record that the attempt has begun; see <see cref="OutboxRelay"/>.
+    /// </summary>
     Claiming,
 
     /// <summary>Its handler has been called, and has not returned.</summary>
@@ -44,7 +47,7 @@ internal sealed class DeliveryAttempt(OrderingKey key, QueuedMessage message, Bu
 
     public int Number => message.Record.Attempts + 1;
 
-    /// <summary>Whether a leader was lost during the last attempt.</summary>
+    /// <summary>Whether the previous attempt began but never ended, so that this message may have crashed a leader.</summary>
     public bool IsSuspect => message.Record.Unfinished > 0;
 
     public AttemptState State { get; private set; }

@@ -10,6 +10,11 @@ namespace Raft.Tables.Outbox;
 /// Delivers the outbox on the leader, and then removes the delivered messages through the log. A crash in between repeats them,
 /// so delivery is at least once. Each ordering key has at most one <see cref="DeliveryAttempt"/>, which is looked at only when
 /// something about that key changes (docs/internals/typed-layer.md, Timers and outbox).
+/// <para>
+/// A handler may crash the process, which leaves no trace in the log. So before a leader delivers a message that an earlier
+/// leader left behind, it commits a <i>claim</i>: a record that the attempt has begun. If the log shows a claim whose attempt
+/// never ended, the message is a <i>suspect</i>, because it may have caused the crash. After two such attempts it is parked.
+/// </para>
 /// </summary>
 internal sealed class OutboxRelay
 {
@@ -37,7 +42,8 @@ internal sealed class OutboxRelay
     private long? _seenIndex;
     private bool _isContinuing;
 
-    // Suspects run one at a time, each handler's first with a head start, so that the next crash identifies its cause.
+    // The suspect that is being delivered. Only one runs at a time, and all other messages wait for up to a second after each
+    // handler's first suspect begins. If the process crashes again, the log then shows which message caused it.
     private DeliveryAttempt? _suspect;
     private bool _isDraining;
 
@@ -196,7 +202,8 @@ internal sealed class OutboxRelay
         var attempt = new DeliveryAttempt(key, message, GetBulkhead(message, key.Slot));
         if (record is { IsParked: false, Unfinished: > 0 } && _outboxes.WasMovedHere(key.Slot))
         {
-            // The move has interrupted the attempt, and the frozen slot could not record that.
+            // A slot move has interrupted the attempt, and not a crash. The slot accepted no writes during its move, so the
+            // previous owner could not withdraw its claim.
             _outcomes.AddRecord(attempt, record with { Unfinished = 0 });
             return;
         }
@@ -229,7 +236,8 @@ internal sealed class OutboxRelay
     {
         if (_state.WasElectedByTransfer)
         {
-            // The last leader is alive, but had no time to withdraw its claim.
+            // The previous leader transferred the leadership, so it has not crashed. It only had no time to withdraw its claim,
+            // so the message gets another attempt.
             _outcomes.AddRecord(attempt, attempt.Record with { Unfinished = AttemptRecord.MaxUnfinished - 1 });
         }
         else
@@ -238,7 +246,7 @@ internal sealed class OutboxRelay
         }
     }
 
-    /// <summary>Takes an outdated attempt from its key, and returns whether it has.</summary>
+    /// <summary>Removes a key's attempt if it no longer matches the applied rows, and returns whether it was removed.</summary>
     private bool TryReplace(DeliveryAttempt current)
     {
         var isServed = _outboxes.Serves(current.Key.Slot);
@@ -312,7 +320,7 @@ internal sealed class OutboxRelay
             return;
         }
 
-        // Any handler may come first, so that none keeps the suspects' turn to itself.
+        // Only one suspect runs at a time. Start at a random handler, so that one handler's suspects cannot starve the others'.
         var count = _bulkheads.Count;
         var first = _replica.Random.Next(count);
         for (var offset = 0; offset < count; offset++)
@@ -353,7 +361,7 @@ internal sealed class OutboxRelay
         attempt.MoveTo(AttemptState.Claiming);
         if (!IsNext(attempt))
         {
-            // Its key has changed, and still waits for its visit.
+            // The key's messages have changed since this attempt was queued, and Visit has not processed that change yet.
             Discard(attempt);
             Visit(attempt.Key);
         }
@@ -368,7 +376,8 @@ internal sealed class OutboxRelay
         }
         else if (_outboxes.IsInherited(attempt.Id))
         {
-            // A claim costs a commit, which the messages of this leader's own term are spared.
+            // An earlier leader may have crashed on this message, so record the attempt first. That costs a commit, so messages
+            // that were sent in this leader's own term start without it.
             _runner.Claim(attempt);
         }
         else

@@ -14,7 +14,10 @@ internal sealed record OutboxDelivery(string Id, EncodedPayload Payload, int Att
     /// <summary>The time after which the attempt is cancelled.</summary>
     public TimeSpan Timeout { get; init; }
 
-    /// <summary>Cancelled when the message must no longer be begun here, as before a handover or during a pause.</summary>
+    /// <summary>
+    /// Cancelled when this server must no longer call the handler for the message, for example before a leadership transfer or
+    /// while the outbox is paused.
+    /// </summary>
     public CancellationToken Recalled { get; init; }
 
     /// <summary>Returns whether the leader lease still lasts. Any thread may call it.</summary>

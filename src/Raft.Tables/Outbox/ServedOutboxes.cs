@@ -53,10 +53,16 @@ internal sealed class ServedOutboxes
     public IEnumerable<QueuedMessage> GetDeliverable(OrderingKey key) =>
         _bySlot.GetValueOrDefault(key.Slot) is { IsPaused: false } served ? served.Table.WithKey(key.Name) : [];
 
-    /// <summary>Returns whether a slot was created or moved here under this leader, so that it has lost no leader.</summary>
+    /// <summary>
+    /// Returns whether a slot was created or moved here while this server was leading. An unfinished attempt in such a slot was
+    /// interrupted by the move, and not by a crash.
+    /// </summary>
     public bool WasMovedHere(int slot) => _bySlot[slot].WasMovedHere;
 
-    /// <summary>Returns whether a leader may have been lost while it delivered a message.</summary>
+    /// <summary>
+    /// Returns whether a message was already in the outbox when this leader took over, so that an earlier leader may have crashed
+    /// while delivering it.
+    /// </summary>
     public bool IsInherited(OutboxId id) => !WasMovedHere(id.Slot) && id.Number <= _bySlot[id.Slot].InheritedUpTo;
 
     /// <exception cref="StateDamagedException">The row is damaged.</exception>

@@ -5,7 +5,7 @@ namespace Raft.Tables.Queries;
 /// <summary>The waiting queries of one type, and the limits that keep that type from taking all threads or cores.</summary>
 internal sealed class QueryTypeQueue(string type, int maxLong)
 {
-    // Each process gets its turn, so that one client's flood delays the others by one query.
+    // The client processes are served round-robin, so a flood of queries from one process delays the others by only one query.
     private readonly OrderedDictionary<Address, LinkedList<PendingQuery>> _byProcess = [];
     private readonly LinkedList<PendingQuery> _long = [];
     private int _turn;
@@ -25,7 +25,7 @@ internal sealed class QueryTypeQueue(string type, int maxLong)
     /// <summary>Returns a query that no worker has started to the front.</summary>
     public void PutBack(PendingQuery query) => ListOf(query).AddFirst(query);
 
-    /// <summary>Passes the turn to the process after that of a query which has run.</summary>
+    /// <summary>Records that a query has run, so that the round-robin continues with the next client process.</summary>
     public void OnServed(PendingQuery query) => _turn = _byProcess.IndexOf(query.Process);
 
     public PendingQuery? TakeShort()

@@ -44,7 +44,10 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
             .Sum(work => known.MeasureIndexGrowth(work.Table, sizes.CountRows(work.Table.Prefix) - work.VisitedRows));
     }
 
-    /// <summary>Names this build as the writer of a transaction, unless the stamp does already.</summary>
+    /// <summary>
+    /// Adds an updated <see cref="WriterStamp"/> to a transaction, so that the state names this build as its last writer. Does
+    /// nothing if the stored stamp is up to date.
+    /// </summary>
     public void Stamp(Transaction transaction)
     {
         if (check.Stamp is { } applied && ReferenceEquals(Adopt(applied), applied))
@@ -121,7 +124,9 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
     private IEnumerable<ulong> ListIndexes() =>
         schema.Tables.SelectMany(static table => table.Indexes, static (_, one) => one.Id);
 
-    /// <summary>Returns a stamp as it must be once this server writes; the same instance if it is so already.</summary>
+    /// <summary>
+    /// Returns the stamp that this server must store with its next write. Returns the same instance if nothing has to change.
+    /// </summary>
     private WriterStamp Adopt(WriterStamp stamp)
     {
         if (stamp.Build != check.Build || stamp.Version != level.Version)

@@ -5,9 +5,10 @@ using Raft.Tables.Tables;
 namespace Raft.Tables.Releases;
 
 /// <summary>
-/// What one build knows about one state: which data it has yet to check, what it cannot use, and how its indexes differ from the
-/// stored ones (docs/internals/typed-layer.md, Releases). It scans the state once, and then follows the writes of other builds.
-/// Nothing here is replicated.
+/// Checks whether this build can use all data of one state (docs/internals/typed-layer.md, Releases). It tracks which data is
+/// still unchecked, which data the build cannot use (the <i>findings</i>), and where the build's index entries differ from the
+/// stored ones. It scans the state once. After that, a key that is written and needs another check is <i>marked</i>, which queues
+/// it for that check. Nothing here is replicated.
 /// </summary>
 internal sealed class DataCheck : ILocalIndexes
 {
@@ -27,10 +28,12 @@ internal sealed class DataCheck : ILocalIndexes
     private long _checkedRows;
     private long _growthBytes;
 
-    // The rows that another build has written behind the scan. Their tables' indexes cannot be used meanwhile.
+    // The rows that another build has written after the scan passed them. Until they are checked, their tables' indexes cannot be
+    // used.
     private RowSet _foreign = new();
 
-    // The other keys to check behind the scans: timers, messages, unique values, and rows whose entries are known to be right.
+    // The other keys that need a check although the scans have passed them: timers, messages, unique values, and rows whose index
+    // entries are known to be right.
     private RowSet _marked = new();
 
     // Whether the scan only confirms what the backfill has stored, so that the unchanged indexes stay usable.
@@ -86,7 +89,7 @@ internal sealed class DataCheck : ILocalIndexes
     /// <summary>Whether this build has computed the index values of all rows.</summary>
     public bool AreRowsChecked => _rowScan.HasEnded && _foreign.IsEmpty;
 
-    /// <summary>Whether the findings are those of all applied data.</summary>
+    /// <summary>Whether all applied data has been checked, so that no finding is missing.</summary>
     public bool IsComplete => !IsScanning && _foreign.IsEmpty && _marked.IsEmpty;
 
     private bool IsVerified => Stamp is { IsVerified: true } && Stamp.Build == Build;
@@ -196,7 +199,10 @@ internal sealed class DataCheck : ILocalIndexes
         _overriddenDefaults = overridden;
     }
 
-    /// <summary>Marks what a transaction has written, after it is applied. This runs none of the application's code.</summary>
+    /// <summary>
+    /// Queues the keys that an applied transaction has written for a check, where they need one. This runs none of the
+    /// application's code.
+    /// </summary>
     public void OnApplied(TransactionRecord transaction, WriterStamp? stamp)
     {
         var wasVerified = IsVerified;
@@ -297,7 +303,8 @@ internal sealed class DataCheck : ILocalIndexes
     /// <summary>A leader with this build has checked the same rows, and has stored their entries.</summary>
     private void OnVerified()
     {
-        // Its verdict does not hold where this server has reached another, for example because of a timeout.
+        // The leader could use all rows, but this server may have a finding of its own, for example after a timeout. In that case
+        // it keeps its own results.
         if (!Findings.ConcernRows)
         {
             _rowScan = new ScanPosition([]);

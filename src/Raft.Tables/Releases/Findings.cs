@@ -5,12 +5,13 @@ using Raft.Tables.Tables;
 namespace Raft.Tables.Releases;
 
 /// <summary>
-/// What this build cannot use in one state. A finding has the key of its row, timer, message or duplicate index value, so a
-/// repair clears it.
+/// Collects the findings of one state's data check. A <i>finding</i> is stored data that this build cannot use: a row, a timer,
+/// an outbox message, or a value that occurs twice in a unique index. Each finding is kept under the key of that data, so it can
+/// be cleared when a command repairs or deletes the data.
 /// </summary>
 internal sealed class Findings(StateSchema schema)
 {
-    // A release may fail on every row, and each text is larger than most rows.
+    // Only a few findings keep their description. A release may fail on every row, and a description is larger than most rows.
     private const int MaxTexts = 16;
     private const int MaxTextLength = 1024;
 
@@ -41,7 +42,10 @@ internal sealed class Findings(StateSchema schema)
         }
     }
 
-    /// <summary>A finding to check again for its text, because all that had one were repaired; otherwise null.</summary>
+    /// <summary>
+    /// A finding that must be checked again to get its description, because all findings that had one were repaired. Null if a
+    /// description is left, or if there are no findings.
+    /// </summary>
     public StoredRow? Undescribed => _texts.IsEmpty ? _all.First : null;
 
     public bool Contains(ReadOnlySpan<byte> key) => _all.Contains(key);

@@ -4,8 +4,8 @@ using Raft.Tables.Tables;
 
 namespace Raft.Tables.Releases;
 
-/// <summary>What this build makes of one stored row, timer or message.</summary>
-/// <param name="Finding">Why it cannot use it, with the remedy; null if it can.</param>
+/// <summary>The result of checking whether this build can use one stored row, timer or outbox message.</summary>
+/// <param name="Finding">The reason why this build cannot use it, with the remedy; null if it can.</param>
 internal readonly record struct RowVerdict(string? Finding)
 {
     /// <summary>Whether the row did not become an object, so that none of its index values is known.</summary>

@@ -4,8 +4,9 @@ using Raft.Tables.Rows;
 namespace Raft.Tables.Releases;
 
 /// <summary>
-/// The row that names the build which last wrote to a state. A replica learns from it which writes it must check. It is a row, so
-/// a snapshot, a backup or a slot move carries it along with the data that it describes.
+/// The <i>stamp</i> of a state: a row that records which build of the application last wrote to it, and how far that build's
+/// backfill has come. A replica compares it with its own build to learn which writes it must check. Because the stamp is a row, a
+/// snapshot, a backup or a slot move carries it along with the data that it describes.
 /// </summary>
 /// <param name="Build">Identifies the application's code and its declarations.</param>
 /// <param name="Version">The group's command version at that write.</param>
@@ -14,15 +15,19 @@ internal sealed record WriterStamp(ulong Build, int Version)
     /// <summary>The number of builds that <see cref="ServedBuilds"/> remembers.</summary>
     public const int MaxServedBuilds = 16;
 
-    /// <summary>Whether that build can use all rows, and all index entries are its own. Its starts then check no row.</summary>
+    /// <summary>
+    /// Whether that build can use all rows, and the stored index entries are those that it computes. A server that starts with
+    /// that build then skips the check of the rows.
+    /// </summary>
     public bool IsVerified { get; init; }
 
     /// <summary>The latest builds that have led as ready servers, oldest first. Deploying one again is a rollback.</summary>
     public ImmutableArray<ulong> ServedBuilds { get; init; } = [];
 
     /// <summary>
-    /// The IDs of the indexes that were verified, and that no writer since has lacked or found to differ. Each has the build that
-    /// gave it its present order.
+    /// The indexes whose stored entries are complete. The key is an index's ID, and the value is the build that gave the index
+    /// its present order. An index is removed when a build writes that does not declare it, or that computes other entries for
+    /// it.
     /// </summary>
     public ImmutableSortedDictionary<ulong, ulong> CompleteIndexes { get; init; } = ImmutableSortedDictionary<ulong, ulong>.Empty;
 
@@ -35,7 +40,7 @@ internal sealed record WriterStamp(ulong Build, int Version)
     /// <summary>The number of rows that the backfill has passed in the table of that key.</summary>
     public long BackfilledRows { get; init; }
 
-    /// <summary>Whether the backfill has left out a row that had a finding, so that it must run again.</summary>
+    /// <summary>Whether the backfill has skipped a row that the build could not use, so that it must run again.</summary>
     public bool HasSkippedRows { get; init; }
 
     /// <summary>The bytes by which 1,000 rows grow in that build's pending migrations; known once it is verified.</summary>

@@ -39,8 +39,8 @@ internal readonly record struct EffectControl(string? Origin, EffectKinds Paused
     }
 
     /// <summary>
-    /// Returns this row after a backup has replaced its state. Another group's data may be a copy beside the original, which
-    /// still sends the same messages. Only an operator knows, so everything waits.
+    /// Returns this row as it must be after a restore. If the backup is from another group, that group may still be running and
+    /// sending the same messages. Only an operator can know that, so all timers and messages are paused.
     /// </summary>
     public EffectControl AfterRestore(EffectControl backup, StateHeader backupHeader, Epoch epoch)
     {

@@ -10,7 +10,8 @@ namespace Raft.Tables.Serving;
 
 /// <summary>
 /// Runs the <see cref="DataCheck"/> of each of a replica's states, in time slices between its other work. The application's code
-/// runs on the handlers' thread, so a row on which it hangs is a finding until a later attempt returns in time.
+/// runs on the handlers' thread, and may hang on a row. That row then counts as unusable (a finding) until a later attempt
+/// returns in time.
 /// </summary>
 internal sealed class DataChecker(ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed)
 {

@@ -4,7 +4,10 @@ using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Tables.Serving;
 
-/// <summary>Adds up the data checks of a replica's states, and reports each change to the node.</summary>
+/// <summary>
+/// Combines the data checks of a replica's states into one <see cref="ReleaseFitness"/>, which says how much data this build
+/// cannot use, and reports each change to the node.
+/// </summary>
 internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state, TypedState typed)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(200);
@@ -30,7 +33,8 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
             result = result with { Fitness = fitness, Conflict = shortage };
         }
 
-        // The node will decide the same, and a first stamp that says so saves a second one.
+        // The node always admits a release that has no findings. Assuming that now lets the first WriterStamp record it, which
+        // saves writing a second one.
         typed.IsAdmitted |= result.Fitness is { IsChecking: false, Findings: 0 };
         if (result.Conflict is not null && _reported.Conflict is null)
         {

@@ -66,7 +66,8 @@ internal sealed class TypedState(
             var build = _stampedBuild ??= Slots.Prototype!.IdentifyBuild(Level.Build);
             HasServed = Slots.Machines.Any(machine => machine.Rows.Stamp?.ServedBuilds.Contains(build) == true);
 
-            // A partition without rows has no stamp that could name this build, but it may be about to be restored.
+            // A partition without rows has no WriterStamp that could list this build. Its admission counts instead, because a
+            // restore may be about to fill the partition.
             HasServed |= IsAdmitted && Slots.Machines.All(static machine => machine.Rows.Stamp is null);
         }
     }

@@ -3,19 +3,25 @@ using Raft.Actors.StateMachine.Replica;
 
 namespace Raft.Tables.Timers;
 
-/// <summary>Offers the due timers to the core's <see cref="TimedCommands"/>, each after the claim that it needs.</summary>
+/// <summary>
+/// Supplies the due timers to <see cref="TimedCommands"/>, which proposes them. If a timer's attempt must be recorded before it
+/// fires (a claim; see <see cref="TimerClaims"/>), this supplies that record first.
+/// </summary>
 internal sealed class ClaimedTimers(ReplicaContext replica, StateCondition condition, AppliedState state, ITimerSlots slots)
     : ITimerQueue
 {
     private TimerClaims? _claims;
     private bool _isDraining;
 
-    /// <summary>Whether a planned end of the leadership must wait, because it would look like a timer's crash.</summary>
+    /// <summary>
+    /// Whether a planned end of the leadership must wait until the open claims are withdrawn. Otherwise the next leader would
+    /// suspect those timers of having crashed this process.
+    /// </summary>
     public bool IsWithdrawingClaims => _isDraining && _claims is { HasOpenClaims: true };
 
     private ITimerQueue Pending => ITimerQueue.Of(state.Machine)!;
 
-    /// <summary>Begins or ends the claims of a term.</summary>
+    /// <summary>Starts tracking claims when this server leads with a usable state, and forgets them otherwise.</summary>
     public void Refresh()
     {
         if (!state.IsLeader || condition.IsUnavailable)

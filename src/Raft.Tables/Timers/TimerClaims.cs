@@ -6,11 +6,17 @@ using Raft.Tables.Formats;
 namespace Raft.Tables.Timers;
 
 /// <summary>
-/// Finds the timer whose handler kills its process, within one term. Such a timer is among the first that the next leader fires,
-/// so that leader logs a claim before it fires them. A claim of an earlier term makes a timer a suspect, which fires alone.
+/// Detects a timer whose handler crashes the process, for example with a stack overflow. Such a crash leaves no trace in the log,
+/// so each new leader would fire the same timer and crash too. There is one instance per term.
+/// <para>
+/// That timer is among the first that a new leader fires. So before the leader fires one of its first timers, it commits a
+/// <i>claim</i>: a record that an attempt has begun. If a later leader finds a claim whose attempt never ended, the timer is a
+/// <i>suspect</i>. A suspect fires alone, so that another crash identifies it, and the timer is then parked.
+/// </para>
 /// </summary>
 /// <remarks>
-/// Only a leader that succeeds a lost one parks a timer. A transfer, a slot move or a restore is no evidence of a crash.
+/// A leader parks a timer only if the previous leader was lost. A leadership transfer, a slot move or a restore also interrupts
+/// an attempt, but is no evidence of a crash.
 /// </remarks>
 internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, long term)
 {
@@ -22,13 +28,13 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
     private readonly List<Apply> _justClaimed = [];
     private readonly LogRateLimiter _logLimiter = new();
 
-    /// <summary>Whether a claim of this leader is in the log or on its way there, and its timer has not run.</summary>
+    /// <summary>Whether this leader has proposed a claim for a timer that has not fired yet.</summary>
     public bool HasOpenClaims => OpenClaims.Any();
 
     private IEnumerable<OwnClaim> OpenClaims =>
         _claims.Values.Where(claim => Find(claim.Due.Firing)?.Timer.Record.Version <= claim.Record.Version);
 
-    /// <summary>Marks the present timers as those that a lost leader has left behind.</summary>
+    /// <summary>Records that the previous leader was lost, so that unfinished claims may now park their timers.</summary>
     public void Inherit()
     {
         foreach (var target in slots.Timers)
@@ -37,14 +43,17 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
         }
     }
 
-    /// <summary>Returns the commands that withdraw the open claims, before a planned end of the leadership.</summary>
+    /// <summary>
+    /// Returns the commands that withdraw this leader's open claims. Call it before a planned end of the leadership, or the next
+    /// leader would take those claims for evidence of a crash.
+    /// </summary>
     public List<Apply> Withdraw() =>
         [.. OpenClaims.Select(static claim => ToCommand(claim.Due, claim.Record with { Unfinished = claim.Due.Interruptions }))];
 
     /// <summary>Returns what to propose for the timers that are due: their firings, or claims that precede them.</summary>
     public List<Apply> Plan(List<Apply> firings, long logTime, bool mayClaim)
     {
-        // The claims are being withdrawn, so only the timers that need none may fire.
+        // The leadership is about to end, so no new claim may be made. Timers fire only if none of them needs a claim.
         if (!mayClaim && (_claims.Count < ClaimsPerTerm || firings.Exists(one => Find(one)?.Timer.Record.Unfinished > 0)))
         {
             return [];
@@ -104,7 +113,10 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
         return new DueTimer(firing, timer, target.Slot, isClaimed, interruptions);
     }
 
-    /// <summary>Returns the commands that park the fatal timers, and postpone those of a type in a crash loop.</summary>
+    /// <summary>
+    /// Returns the commands that park the timers which are presumed to crash the process ("fatal" timers), and that postpone the
+    /// other timers of a type which keeps crashing it.
+    /// </summary>
     private List<Apply> SetAside(List<DueTimer> due, long logTime)
     {
         var heldTypes = slots.Timers.SelectMany(static target => target.Timers.Fatal)
@@ -129,8 +141,9 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
     }
 
     /// <summary>
-    /// Finding each fatal timer costs a crash, and a handler may be fatal for thousands. So from the third on, the others of its
-    /// type wait for a minute, and twice as long after each further one.
+    /// Returns whether the timers of a type must wait, because several of them were parked as fatal. Each one costs crashes to
+    /// identify, and a handler may be fatal for thousands. So once three are parked, the others of that type wait for a minute.
+    /// Each further one doubles the wait, up to an hour.
     /// </summary>
     private bool IsBackingOff(string type, int fatal, long logTime)
     {
@@ -178,7 +191,10 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
         return ToCommand(due, record);
     }
 
-    /// <summary>A timer that is due, with the number of earlier leaders' claims that count against it.</summary>
+    /// <summary>
+    /// A timer that is due. <c>IsClaimed</c> is true once this leader's claim is applied. <c>Interruptions</c> counts the
+    /// attempts that earlier leaders claimed, but never finished.
+    /// </summary>
     private sealed record DueTimer(Apply Firing, PendingTimer Timer, int Slot, bool IsClaimed, int Interruptions);
 
     private sealed record OwnClaim(DueTimer Due, AttemptRecord Record);

@@ -13,7 +13,10 @@ internal abstract record Evaluation
 /// <summary>The group's condition prevents the command. Nothing is logged, so a retry runs it again.</summary>
 internal sealed record RefusedEvaluation(RaftFailure Refusal) : Evaluation;
 
-/// <summary>An outcome that joins the chain, even without writes, because it depends on what the handler has read.</summary>
+/// <summary>
+/// An outcome that is appended to the log as a transaction. That is necessary even if the handler wrote nothing: it may have read
+/// the writes of a pending transaction, so its result is valid only if that transaction is applied first.
+/// </summary>
 /// <param name="Name">The command's type.</param>
 /// <param name="Writes">The rows and tombstones, in the order of their keys.</param>
 internal abstract record LoggedEvaluation(string Name, StoredRow[] Writes) : Evaluation

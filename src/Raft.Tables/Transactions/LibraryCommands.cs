@@ -82,7 +82,8 @@ internal sealed class KeySweep(OpenTransaction open) : LibraryCommand(open)
         var maxBytes = Math.Min(MaxBytes, Input.MaxBytes / 2);
         foreach (var age in IdempotencyRecord.ReadAges(Transaction))
         {
-            // The clock that stamped the key may have been behind, and a restore may advance the log time. So both must agree.
+            // Forget a key only if it has expired by both clocks. The wall clock may have been behind when the key was stored,
+            // and a restore may make the log time jump ahead.
             var (timestamp, logTime) = IdempotencyRecord.TimesOf(age);
             var elapsed = Math.Min(now - timestamp, Input.LogTime - logTime);
             if (elapsed < retention || Transaction.Bytes >= maxBytes)

@@ -270,7 +270,10 @@ public abstract partial class TypedStateMachine
 
     internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level);
 
-    /// <summary>A slot without rows is checked in a moment, and a partition may have a thousand, so it gets no stamp.</summary>
+    /// <summary>
+    /// Returns whether the backfill has work to do. A slot without rows is skipped, and so gets no <see cref="WriterStamp"/> from
+    /// the backfill: checking it again takes no time, and a partition may have a thousand such slots.
+    /// </summary>
     internal bool IsBackfillDue(SchemaLevel level) =>
         (Rows.Sizes.HasTableRows || !IsInitializedLazily) && GetBackfill(level).IsDue;
 

@@ -3,8 +3,9 @@ using Akka.Event;
 namespace Raft.Actors.StateMachine.Replica.Messages;
 
 /// <summary>
-/// A stretch of a leader's term in which it appends everything that the evaluator emits, in order. It ends when the node refuses
-/// the proposals that it has not appended, as for a leadership transfer.
+/// Identifies a <i>round</i>: a period of a leader's term in which the node appends every evaluated transaction, in order. The
+/// node never waits for a running handler. When it must stop appending, for example for a leadership transfer, it refuses the
+/// remaining proposals and ends the round. Transactions that arrive later carry the old round, so the node can drop them.
 /// </summary>
 /// <param name="Term">The leader's term.</param>
 /// <param name="Number">Distinguishes the rounds of that term.</param>

@@ -11,9 +11,9 @@ internal sealed record ThrottleBackgroundWork(bool IsThrottled) : IDeadLetterSup
 /// <summary>From the node: the check has let this server become ready.</summary>
 internal sealed record ReleaseAdmitted : IDeadLetterSuppression;
 
-/// <summary>To the node: the present result of that check.</summary>
+/// <summary>To the node: the current result of the data check that <see cref="BeginDataCheck"/> has started.</summary>
 /// <param name="Fitness">The part that the leader learns.</param>
-/// <param name="Conflict">Describes a finding, with its remedy; null if there is none.</param>
+/// <param name="Conflict">Describes some data that this release cannot use, with the remedy; null if there is none.</param>
 internal sealed record DataChecked(ReleaseFitness Fitness, string? Conflict) : IDeadLetterSuppression
 {
     /// <summary>Whether this build has led as a ready server before, so that its deploy is a rollback.</summary>

@@ -25,8 +25,9 @@ internal readonly record struct WallTime(long Now, long Reached, bool IsConfirme
 }
 
 /// <summary>
-/// The wall clock of a group. Unlike the log's timestamps, it has no memory, so a wrong clock does no harm once it is corrected.
-/// Only the node writes it, after each round of heartbeats, and the state machine's threads read it.
+/// The wall clock of a group: this server's clock, checked against those of the other voters. Unlike the log's timestamps, it can
+/// go back, so a clock that was ahead has no lasting effect once it is corrected. Only the node writes it, after each round of
+/// heartbeats, and the state machine's threads read it.
 /// </summary>
 internal sealed class GroupClock
 {

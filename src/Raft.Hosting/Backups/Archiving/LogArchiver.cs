@@ -412,7 +412,10 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
         public long WrittenAt { get; set; }
 
-        /// <summary>While the segments are behind, the mark that they must reach next.</summary>
+        /// <summary>
+        /// While the archive is behind, an earlier applied index that it must reach next. Once it has, the lag is measured from
+        /// the time at which the server had applied that index.
+        /// </summary>
         public AppliedMark? Goal { get; set; }
     }
 }

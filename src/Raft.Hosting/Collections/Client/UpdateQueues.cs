@@ -5,8 +5,9 @@ using System.Text;
 namespace Raft.Collections.Client;
 
 /// <summary>
-/// Queues a client's read-modify-write calls per key, so that they do not conflict with each other. The queues only save
-/// attempts: the conditional write is what prevents lost updates, so a call may safely continue after giving up its turn.
+/// Queues a client's read-modify-write calls per key, so that they do not conflict with each other. One call per key runs at a
+/// time, and is said to have the <i>turn</i>. The queues only save attempts: the conditional write is what prevents lost updates,
+/// so a call may safely continue after giving up its turn.
 /// </summary>
 /// <remarks>
 /// Waiting calls are not combined into one write. Watchers would miss the values in between, and one call's value could make

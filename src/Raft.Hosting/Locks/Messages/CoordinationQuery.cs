@@ -15,7 +15,10 @@ internal sealed record Inspect(string Name) : CoordinationQuery;
 /// <param name="Waiting">The queued claims, in the order in which they will be granted.</param>
 public sealed record ResourceInfo(IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiting);
 
-/// <summary>An owner's request for a permit.</summary>
+/// <summary>
+/// A <i>claim</i>: one request of an owner for a lock, a semaphore's permit or an election. It may wait in the queue, and then
+/// holds a permit until it is released or its owner expires.
+/// </summary>
 /// <param name="Owner">The owner's name.</param>
 /// <param name="Ticket">The number that identifies this claim among the owner's claims.</param>
 public sealed record LockClaim(string Owner, long Ticket);
