@@ -11,9 +11,6 @@ internal sealed class ClientSession(long id, long timeout)
     /// <summary>The retained results by sequence number. A value is null while its command is being applied.</summary>
     private readonly Dictionary<long, RetainedResult?> _results = [];
 
-    /// <summary>The sequence numbers of the retained results, lowest first.</summary>
-    private readonly PriorityQueue<long, long> _sequences = new();
-
     private long _highestBegun;
 
     public long Id => id;
@@ -60,16 +57,24 @@ internal sealed class ClientSession(long id, long timeout)
     /// <summary>Discards the results below the client's lowest pending sequence number.</summary>
     public void DiscardResultsBelow(long lowestPendingSequence)
     {
-        if (lowestPendingSequence <= LowestPendingSequence)
+        // A client's sequence numbers are consecutive as a rule, but it may skip any number of them.
+        if (lowestPendingSequence - LowestPendingSequence > _results.Count)
         {
-            return;
+            foreach (var sequence in _results.Keys)
+            {
+                if (sequence < lowestPendingSequence)
+                {
+                    Discard(sequence);
+                }
+            }
+
+            LowestPendingSequence = lowestPendingSequence;
         }
 
-        LowestPendingSequence = lowestPendingSequence;
-        while (_sequences.TryPeek(out var sequence, out _) && sequence < lowestPendingSequence)
+        while (LowestPendingSequence < lowestPendingSequence)
         {
-            _results.Remove(_sequences.Dequeue(), out var result);
-            Bytes -= result?.Size ?? 0;
+            Discard(LowestPendingSequence);
+            LowestPendingSequence++;
         }
     }
 
@@ -79,7 +84,6 @@ internal sealed class ClientSession(long id, long timeout)
     public void Begin(long sequence)
     {
         _results.Add(sequence, null);
-        _sequences.Enqueue(sequence, sequence);
         _highestBegun = Math.Max(_highestBegun, sequence);
     }
 
@@ -141,11 +145,16 @@ internal sealed class ClientSession(long id, long timeout)
                     $"session {session.Id} has a duplicate or already released result for command {sequence}");
             }
 
-            session._sequences.Enqueue(sequence, sequence);
             session._highestBegun = Math.Max(session._highestBegun, sequence);
             session.Bytes += result.Size;
         }
 
         return session;
+    }
+
+    private void Discard(long sequence)
+    {
+        _results.Remove(sequence, out var result);
+        Bytes -= result?.Size ?? 0;
     }
 }

@@ -1,4 +1,5 @@
 using CsCheck;
+using Raft.Actors.StateMachine.Sessions;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Sessions;
@@ -43,6 +44,29 @@ public sealed class SessionTableModelTests
                     && oneByOne.Table.RetainedBytes < oneByOne.Limits.MaxRetainedBytes + oneByOne.Limits.MaxResultBytes;
             },
             inputs: 3000);
+
+    [Fact]
+    public void Session_retains_exactly_the_results_from_its_lowest_pending_sequence_whatever_numbers_are_skipped()
+    {
+        var random = new Random(109);
+        var session = new ClientSession(id: 1, timeout: 1000);
+        var model = new SortedSet<long>();
+        var highest = 0L;
+        for (var step = 0; step < 5000; step++)
+        {
+            highest += random.Next(20) == 0 ? random.NextInt64(1, 1L << 40) : random.Next(1, 3);
+            session.Begin(highest);
+            session.Complete(highest, new RetainedResult(1, 1, new EncodedPayload(PayloadFormat.Bytes, new byte[3])));
+            model.Add(highest);
+            var lowest = highest - random.Next(40);
+
+            session.DiscardResultsBelow(lowest);
+
+            model.RemoveWhere(sequence => sequence < lowest);
+            Assert.Equal(model, session.Sequences.Order());
+            Assert.Equal(3 * model.Count, session.Bytes);
+        }
+    }
 
     private static SessionTableHarness Play(List<Step> steps, Action<SessionTableHarness, Step> after)
     {
