@@ -39,10 +39,7 @@ namespace Raft;
 /// </example>
 public sealed partial class RaftClient
 {
-    // The client's actor enforces timeouts. This extra wait is a fallback in case the actor never responds.
-    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
-
-    private readonly Lazy<CancellationToken> _stopped;
+    private readonly Lazy<CallWatchdog> _watchdog;
     private readonly RequestBatcher _batcher = new();
     private readonly CommandArena _arena = new();
     private PayloadCodec? _codec;
@@ -63,7 +60,7 @@ public sealed partial class RaftClient
         Actor = actor;
         Settings = settings;
         Environment = ClientEnvironment.Of(actor);
-        _stopped = new(() => CreateStoppedToken(actor));
+        _watchdog = new(() => CallWatchdog.Watch(actor, Time));
     }
 
     /// <summary>Creates a client that shares another client's actor, through a reference that wraps each request.</summary>
@@ -72,7 +69,7 @@ public sealed partial class RaftClient
         Actor = wrapper;
         Settings = other.Settings;
         Environment = other.Environment;
-        _stopped = other._stopped;
+        _watchdog = other._watchdog;
         _batcher = other._batcher;
     }
 
@@ -277,12 +274,6 @@ public sealed partial class RaftClient
 
     private async Task<T> AskAsync<T>(ClientRequest request, CancellationToken cancellationToken)
     {
-        var stopped = _stopped.Value;
-        if (stopped.IsCancellationRequested)
-        {
-            throw new RaftRequestException(new ClientStopped(RaftOutcome.NotDone));
-        }
-
         var original = request.Request;
         request = CaptureObjects(request);
         using var span = request.Request is Apply ? Traces.Source.StartActivity("raft.request", ActivityKind.Client) : null;
@@ -302,37 +293,23 @@ public sealed partial class RaftClient
             request = request with { Request = read with { TraceParent = Traces.Current }, Cancellation = cancellationToken };
         }
 
-        object response;
-        using var linked = cancellationToken.CanBeCanceled
-            ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopped)
-            : null;
+        var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage), Environment);
+        var watched = _watchdog.Value.TryAdd(request.Request, pending, request.Timeout!.Value)
+            ?? throw new RaftRequestException(new ClientStopped(RaftOutcome.NotDone));
 
         // A long poll is always pending, so counting it would make the only caller wait for a batch.
         var batcher = request.Request is ReadChanges ? new RequestBatcher() : _batcher;
+        object response;
         try
         {
-            var pending = new ResponseTask(
-                Actor, static response => response is not (RaftFailure or MalformedMessage), Environment);
             batcher.Send(Actor, request, pending, isUrgent: request.IsIdempotent || Environment.IsSingleThreaded);
-            response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, Time, linked?.Token ?? stopped)
-                .ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (stopped.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-        {
-            throw new RaftRequestException(
-                new ClientStopped(
-                    RequestRules.Of(request.Request).Effect == RequestEffect.None ? RaftOutcome.NotDone : RaftOutcome.Unknown));
-        }
-        catch (TimeoutException timeout)
-        {
-            var reason =
-                $"the client's actor has still not responded {GracePeriod.TotalSeconds} s after the timeout; check the log "
-                + "for a restart of the actor, and look for code that blocks the thread pool";
-            throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.Unknown, 0, reason), timeout);
+            using var cancellation = pending.CancelOn(cancellationToken);
+            response = await pending.Response.ConfigureAwait(false);
         }
         finally
         {
             batcher.OnCompleted();
+            _watchdog.Value.Remove(watched);
         }
 
         if (response is Applied && request.Request is Apply applied)
@@ -377,25 +354,6 @@ public sealed partial class RaftClient
                 ? new TooLarge(size, _codec!.MaxBytes)
                 : new InvalidRequest(cause.Message);
             throw new RaftRequestException(failure, cause);
-        }
-    }
-
-    /// <summary>
-    /// Returns a token that is cancelled when the actor stops. A stopped actor responds neither to pending requests nor to
-    /// those in its mailbox, so their callers would otherwise wait for the full timeout.
-    /// </summary>
-    private static CancellationToken CreateStoppedToken(IActorRef actor)
-    {
-        var stopped = new CancellationTokenSource();
-        _ = CancelAsync();
-        return stopped.Token;
-
-        async Task CancelAsync()
-        {
-            if (await actor.WatchAsync().ConfigureAwait(false))
-            {
-                await stopped.CancelAsync().ConfigureAwait(false);
-            }
         }
     }
 }

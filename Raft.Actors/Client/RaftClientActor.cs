@@ -30,7 +30,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private readonly SortedSet<ClientCall> _queued = new(ArrivalOrder);
     private readonly long _frameBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead;
     private readonly long _firstReadId;
-    private (string Address, IActorRef Server)? _lastRemote;
+    private (string Address, IActorRef Server)? _lastServer;
     private long _lastNumber;
     private int _inFlight;
     private TimeSpan _timerDueAt = TimeSpan.MaxValue;
@@ -266,18 +266,18 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Resolves a server, and keeps the reference to a remote one, which caches its connection.</summary>
+    /// <summary>Resolves a server, and keeps the reference for the next calls until that server has stopped.</summary>
     private IActorRef ResolveForCalls(string address)
     {
-        if (_lastRemote?.Address == address)
+        if (_lastServer is { } last && last.Address == address && !ActorResolution.IsTerminated(last.Server))
         {
-            return _lastRemote.Value.Server;
+            return last.Server;
         }
 
         var server = _resolve(address);
-        if (server is IActorRefScope { IsLocal: false })
+        if (server is ActorRefWithCell or IActorRefScope { IsLocal: false })
         {
-            _lastRemote = (address, server);
+            _lastServer = (address, server);
         }
 
         return server;

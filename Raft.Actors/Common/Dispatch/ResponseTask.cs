@@ -35,6 +35,10 @@ internal sealed class ResponseTask(IActorRef target, Predicate<object> isFinal, 
         }
     }
 
+    /// <summary>Cancels the task when a token is cancelled, until the result is disposed.</summary>
+    public CancellationTokenRegistration CancelOn(CancellationToken cancellationToken) => cancellationToken.UnsafeRegister(
+        static (response, token) => ((TaskCompletionSource<object>)response!).TrySetCanceled(token), _response);
+
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender) => _response.TrySetResult(message);
 }
