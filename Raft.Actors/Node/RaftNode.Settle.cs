@@ -16,11 +16,16 @@ internal sealed partial class RaftNode
     /// <inheritdoc />
     protected override bool AroundReceive(Receive receive, object message)
     {
-        // Skip the follow-up steps for a read that joins a pending batch: it triggers nothing that the batch's first read did
-        // not, and the steps would add about 5% to its cost.
-        var joinsReadBatch = message is Read && _leader is { Reads.IsBatching: true };
+        // A request that joins a pending batch triggers nothing that the batch's flush will not, so the steps can wait for that.
+        // They would add about 5% to its cost.
+        var joinsBatch = message switch
+        {
+            Read => _leader is { Reads.IsBatching: true },
+            Apply => _leader is not null && _isFlushRequested,
+            _ => false,
+        };
         var handled = base.AroundReceive(receive, message);
-        if (joinsReadBatch)
+        if (joinsBatch)
         {
             return handled;
         }

@@ -36,11 +36,14 @@ internal sealed class StateAdoption(
     /// <summary>Begins the checkpoint, which takes effect once the state is synced.</summary>
     public void BeginIfDue()
     {
-        if (!IsDue || snapshots.Pending is not null || snapshots.IsBackingOff)
+        if (IsDue && snapshots.Pending is null && !snapshots.IsBackingOff)
         {
-            return;
+            Begin();
         }
+    }
 
+    private void Begin()
+    {
         var opened = machine.Opened!;
         var (index, before) = state.Configurations.At(Math.Min(opened.Index, RecoveriesAfter(opened)[0].LastLogIndex));
         _number = snapshots.Begin(first: null);

@@ -178,11 +178,11 @@ internal sealed class JsonDefaults
             return true;
         }
 
-        if (left is null or string || right is null)
-        {
-            return false;
-        }
+        return left is not (null or string) && right is not null && HaveEqualParts(left, right);
+    }
 
+    private bool HaveEqualParts(object left, object right)
+    {
         if (left is IEnumerable leftItems && right is IEnumerable rightItems)
         {
             return leftItems.Cast<object>().SequenceEqual(rightItems.Cast<object>(), EqualityComparer<object>.Create(AreEqual));
@@ -202,12 +202,13 @@ internal sealed class JsonDefaults
         ValueType and IEnumerable when !JsonContract.IsFrameworkType(value.GetType()) => IsWrittenAsDefault(property, value),
         IEnumerable items => !items.Cast<object>().Any(),
         Guid or DateTime or DateTimeOffset or TimeSpan => false,
-
-        // An object is empty if it omits all its properties.
-        _ when _info.Options.GetTypeInfo(value.GetType()) is { Kind: JsonTypeInfoKind.Object } info =>
-            DeclaredProperties(info).All(one => one.ShouldSerialize?.Invoke(value, one.Get?.Invoke(value)) == false),
+        _ when _info.Options.GetTypeInfo(value.GetType()) is { Kind: JsonTypeInfoKind.Object } info => IsEmpty(info, value),
         _ => IsWrittenAsDefault(property, value),
     };
+
+    /// <summary>An object is empty if it omits all its properties.</summary>
+    private static bool IsEmpty(JsonTypeInfo info, object value) =>
+        DeclaredProperties(info).All(one => one.ShouldSerialize?.Invoke(value, one.Get?.Invoke(value)) == false);
 
     private bool IsWrittenAsDefault(JsonPropertyInfo property, object? value)
     {

@@ -64,11 +64,14 @@ internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix)
     public void Record(Transaction transaction, int? version, bool isObsolete = false)
     {
         var comparison = isObsolete ? null : Compare(transaction);
-        if (comparison is { IsRecorded: true } && (version is null || comparison.Versions.Contains(version.Value)))
+        if (comparison is not { IsRecorded: true } || (version is not null && !comparison.Versions.Contains(version.Value)))
         {
-            return;
+            StoreHistory(transaction, version, comparison);
         }
+    }
 
+    private void StoreHistory(Transaction transaction, int? version, Comparison? comparison)
+    {
         var history = comparison?.History ?? SchemaHistory.Empty;
         var versions = comparison?.Versions ?? [];
         foreach (var own in declared.Entries.Where(own => own.Version == version || versions.Contains(own.Version)))

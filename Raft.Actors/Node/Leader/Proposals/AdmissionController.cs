@@ -98,12 +98,18 @@ internal sealed class AdmissionController(
     {
         var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
         proposals.Accept(entry.Index, proposal, admittedAt);
-        if (proposal.TraceParent is not { } traceParent)
+        if (proposal.TraceParent is { } traceParent)
+        {
+            AppendTraced(entry, traceParent);
+        }
+        else
         {
             state.Append(entry);
-            return;
         }
+    }
 
+    private void AppendTraced(LogEntry entry, string traceParent)
+    {
         var since = state.Now;
         state.Append(entry with { TraceParent = traceParent });
         state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));

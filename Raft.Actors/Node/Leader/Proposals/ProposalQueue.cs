@@ -260,7 +260,8 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
             return [];
         }
 
-        var replies = ImmutableArray.CreateBuilder<PendingReply>();
+        var maxCount = (int)Math.Min(_uncommitted.Count, commitIndex - first.Index + 1);
+        var replies = ImmutableArray.CreateBuilder<PendingReply>(maxCount);
         while (_uncommitted.TryPeek(out var accepted) && accepted.Index <= commitIndex)
         {
             var committedAt = metrics?.Trace("raft.replicate", accepted.TraceParent, accepted.Since) ?? default;
