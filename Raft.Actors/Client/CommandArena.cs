@@ -1,8 +1,8 @@
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Copies a busy client's small commands into shared blocks. A local leader's log keeps each copy for long, and the garbage
-/// collector would move a small array twice, which costs a tenth of the throughput. Thread-safe.
+/// Copies a busy client's small byte commands into shared blocks. A local leader's log keeps each copy for long, and the
+/// garbage collector would move a small array twice, which costs a tenth of the throughput. Thread-safe.
 /// </summary>
 /// <remarks>
 /// One entry keeps its whole block in memory, even if all other commands in it were rejected. Each block must therefore be
@@ -33,22 +33,9 @@ internal sealed class CommandArena
         return new Apply(string.Empty) { OwnedCommand = (ReadOnlyMemory<byte>)copy };
     }
 
-    /// <summary>Moves a serialized command into a block, if it is small and there is one.</summary>
-    public CapturedObject Adopt(CapturedObject command)
-    {
-        var payload = command.Payload;
-        if (payload.Length > MaxCommandBytes || !TryAllocate(payload.Length, out var copy))
-        {
-            return command;
-        }
-
-        payload.Bytes.CopyTo(copy);
-        return new CapturedObject(new EncodedPayload(payload.Format, copy), command.TakeCopy());
-    }
-
     public void OnApplied(Apply request)
     {
-        var length = (request.Command as CapturedObject)?.Payload.Length ?? BytesOf(request.Command).Length;
+        var length = BytesOf(request.Command).Length;
         if (length is > 0 and <= MaxCommandBytes && Volatile.Read(ref _credit) < MaxCredit)
         {
             Interlocked.Add(ref _credit, length);

@@ -334,7 +334,7 @@ public sealed partial class RaftClient
     {
         Apply { IdempotencyKeyError: { } error } => throw new RaftRequestException(new InvalidRequest(error)),
         Apply apply when PayloadCodec.IsLiveObject(apply.Command) && Capture(apply.Command) is { } command =>
-            request with { Request = apply with { Command = _arena.Adopt(command) } },
+            request with { Request = apply with { Command = command } },
         Read read when PayloadCodec.IsLiveObject(read.Query) && Capture(read.Query) is { } query =>
             request with { Request = read with { Query = query } },
         _ => request,

@@ -18,7 +18,7 @@ internal abstract class PlainCodec
     {
         try
         {
-            return TryRead(json) is { } copy && json.AsSpan().SequenceEqual(TryWrite(copy)) ? copy : null;
+            return TryRead(json) is { } copy && IsWrittenAs(copy, json) ? copy : null;
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -26,6 +26,8 @@ internal abstract class PlainCodec
             return null;
         }
     }
+
+    protected abstract bool IsWrittenAs(object value, ReadOnlySpan<byte> json);
 }
 
 /// <inheritdoc/>
@@ -54,6 +56,13 @@ internal abstract class PlainCodec<T> : PlainCodec
         var reader = new PlainReader(json);
         var value = Read(ref reader);
         return reader.IsComplete ? value : null;
+    }
+
+    protected sealed override bool IsWrittenAs(object value, ReadOnlySpan<byte> json)
+    {
+        var writer = new PlainWriter(stackalloc byte[StackBytes], root: value);
+        Write(ref writer, (T)value);
+        return writer.FinishAndCompare(json);
     }
 }
 

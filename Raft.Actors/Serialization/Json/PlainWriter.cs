@@ -77,6 +77,14 @@ internal ref struct PlainWriter(Span<byte> initial, object root)
         return json;
     }
 
+    /// <summary>Returns whether the JSON is as expected, without copying it. The writer must not be used afterwards.</summary>
+    public readonly bool FinishAndCompare(ReadOnlySpan<byte> expected)
+    {
+        var isEqual = !IsDeclined && expected.SequenceEqual(_buffer[.._length]);
+        ReturnBuffer();
+        return isEqual;
+    }
+
     private void Grow(int needed)
     {
         var larger = ArrayPool<byte>.Shared.Rent(int.CreateSaturating((2L * _length) + needed));

@@ -26,7 +26,7 @@ public sealed class CommandContext
     private int _timers;
     private int _messages;
 
-    internal CommandContext(Transaction transaction, HandlerTable handlers, in TransactionInput input, PendingTimer? timer)
+    internal CommandContext(Transaction transaction, HandlerTable handlers, TransactionInput input, PendingTimer? timer)
     {
         _transaction = transaction;
         _handlers = handlers;

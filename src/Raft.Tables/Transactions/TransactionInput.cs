@@ -16,7 +16,7 @@ namespace Raft.Tables.Transactions;
 /// <param name="Level">How rows are stored.</param>
 /// <param name="Codec">Decodes the command, and encodes the result.</param>
 /// <param name="MaxBytes">The size limit of the writes and the result.</param>
-internal readonly record struct TransactionInput(
+internal sealed record TransactionInput(
     TransactionId Id, EncodedPayload Command, IRowReader Rows, long Timestamp, long LogTime, SchemaLevel Level,
     PayloadCodec Codec, int MaxBytes)
 {

@@ -321,7 +321,7 @@ public abstract partial class TypedStateMachine
     internal void ReleaseRows() => Begin(new Transaction(Rows.Store, LocalLevel)).End();
 
     /// <summary>Stores the initial state and calls <see cref="OnEpochStarted"/>, unless an earlier transaction has.</summary>
-    internal void RunDueEpoch(Transaction transaction, in TransactionInput input)
+    internal void RunDueEpoch(Transaction transaction, TransactionInput input)
     {
         var header = StateHeader.Read(transaction);
         if (header is { IsInitialized: true, DueEpoch: null })
