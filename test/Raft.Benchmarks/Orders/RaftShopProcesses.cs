@@ -89,7 +89,7 @@ internal sealed class RaftShopProcesses(string directory, string executable) : S
         $"Raft:ServerId=n{index + 1}",
         $"Raft:Servers={string.Join(',', Ports.Select(static (port, i) => $"n{i + 1}@127.0.0.1:{port}"))}",
         $"Raft:Storage:Directory={DirectoryOf(index)}",
-        $"Raft:Backup:Url={(IsArchived ? Store : "none")}",
+        .. IsArchived ? [$"Raft:Backup:Url={Store}"] : Array.Empty<string>(),
         "Raft:Hocon=akka.stdout-loglevel = OFF",
     ];
 
