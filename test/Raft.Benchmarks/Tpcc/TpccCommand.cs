@@ -140,6 +140,7 @@ internal sealed class TpccCommand(CommandOptions options)
             ($"p99, {FewClients} clients, ms", few.P99),
             ($"Transactions/s, {ManyClients} clients", many.OperationsPerSecond),
             ($"p99, {ManyClients} clients, ms", many.P99),
+            ("Longest request, ms", Math.Max(few.Max, many.Max)),
             ("CPU µs per transaction", usage.CpuMicroseconds),
         ];
     }
