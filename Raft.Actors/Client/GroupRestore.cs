@@ -36,6 +36,9 @@ internal sealed class GroupRestore(
     /// <inheritdoc cref="BeginRestore.IsDryRun" />
     public bool IsDryRun { get; init; }
 
+    /// <inheritdoc cref="CompleteRestore.IsForWaitingGroup" />
+    public bool IsForWaitingGroup { get; init; }
+
     /// <summary>Requires that the replicas have this state machine, unless its name is null, and room for the state.</summary>
     public async Task CheckAsync(string? stateMachine)
     {
@@ -73,7 +76,7 @@ internal sealed class GroupRestore(
     /// <param name="isForeign"><inheritdoc cref="Epoch.IsForeign" path="/summary"/></param>
     public async Task<SnapshotRestored> CompleteAsync(bool isForeign = false)
     {
-        var complete = new CompleteRestore(_upload!.RestoreId) { IsForeign = isForeign };
+        var complete = new CompleteRestore(_upload!.RestoreId) { IsForeign = isForeign, IsForWaitingGroup = IsForWaitingGroup };
         var restored = await client.RequestAsync<SnapshotRestored>(complete, SlowStepFactor * timeout, cancellationToken)
             .ConfigureAwait(false);
         _upload = null;

@@ -50,6 +50,11 @@ internal sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<
 /// </remarks>
 internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
 {
+    /// <summary>The reason with which a restore that <see cref="IsForWaitingGroup"/> is refused.</summary>
+    public const string NoLongerWaits =
+        "the group no longer waits, because another restore or 'archive start-empty' has opened it meanwhile, and its new writes "
+        + "would be lost. See 'raftctl status'";
+
     /// <summary>
     /// Whether the leader has verified that its state machine can read the uploaded snapshot. Only the leader sets this flag,
     /// in the log entry.
@@ -58,6 +63,12 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
 
     /// <inheritdoc cref="Epoch.IsForeign"/>
     internal bool IsForeign { get; init; }
+
+    /// <summary>
+    /// Whether the leader refuses the request unless the group still <see cref="Configuration.IsAwaitingRestore"/>. Another
+    /// operator may have opened the group since this restore began, and the writes since then would be lost.
+    /// </summary>
+    internal bool IsForWaitingGroup { get; init; }
 }
 
 /// <summary>

@@ -4,6 +4,8 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class RestoreFormat
 {
     private const byte EntryVersion = 3;
+    private const byte Foreign = 1;
+    private const byte ForWaitingGroup = 2;
 
     public static void Write(ref WireWriter writer, BeginRestore message)
     {
@@ -28,10 +30,15 @@ internal static class RestoreFormat
     public static void Write(ref WireWriter writer, CompleteRestore message)
     {
         writer.Index(message.RestoreId);
-        writer.Bool(message.IsForeign);
+        writer.Byte((byte)((message.IsForeign ? Foreign : 0) | (message.IsForWaitingGroup ? ForWaitingGroup : 0)));
     }
 
-    public static CompleteRestore ReadComplete(ref WireReader reader) => new(reader.Index()) { IsForeign = reader.Bool() };
+    public static CompleteRestore ReadComplete(ref WireReader reader)
+    {
+        var id = reader.Index();
+        var flags = reader.Choice(Foreign | ForWaitingGroup, "set of restore flags");
+        return new CompleteRestore(id) { IsForeign = (flags & Foreign) != 0, IsForWaitingGroup = (flags & ForWaitingGroup) != 0 };
+    }
 
     public static void Write(ref WireWriter writer, SnapshotRestored message)
     {

@@ -82,7 +82,7 @@ public sealed class BackupTests : IAsyncLifetime
         using var interruption = new CancellationTokenSource();
         var options = new RestoreOptions
         {
-            Progress = new Callback(
+            Progress = new ProgressCallback(
                 progress => (progress is { Activity: "restoring entities", Fraction: > 0.6 } ? interruption : null)?.Cancel()),
         };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
@@ -224,11 +224,6 @@ public sealed class BackupTests : IAsyncLifetime
     {
         _runtimes.Add(RaftRuntime.Start(raft => configure(raft.UseTemporaryServer())));
         return _runtimes[^1];
-    }
-
-    private sealed class Callback(Action<BackupProgress> report) : IProgress<BackupProgress>
-    {
-        public void Report(BackupProgress value) => report(value);
     }
 
     /// <summary>A state of equal blocks, whose first snapshots fail halfway.</summary>

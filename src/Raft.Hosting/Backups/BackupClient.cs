@@ -329,6 +329,11 @@ public sealed class BackupClient
 
                 var plan = await target.PlanRestoreAsync(group, run).ConfigureAwait(false);
                 var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
+                if (group.IsForWaitingGroup && !configuration.IsAwaitingRestore)
+                {
+                    throw new BackupException(CompleteRestore.NoLongerWaits);
+                }
+
                 if (configuration.IsAwaitingRestore)
                 {
                     plan = plan with

@@ -44,6 +44,11 @@ public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArr
     /// </summary>
     public string? Unconfirmed { get; init; }
 
+    /// <summary>Whether the state was replayed for a group that waited for it, and must not replace one that serves.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool IsForWaitingGroup { get; init; }
+
     /// <summary>Whether the state is unconfirmed, although the replicas of a healthy group would have confirmed it.</summary>
     internal bool IsDoubtful => Unconfirmed is not (null or Confirmation.NotHashableReason);
 

@@ -60,6 +60,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
             {
                 LogTime = parts.Max(static part => part.LogTime),
                 IsDryRun = options.IsDryRun,
+                IsForWaitingGroup = source.IsForWaitingGroup,
             });
         }
 

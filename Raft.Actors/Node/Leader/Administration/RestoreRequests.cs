@@ -108,6 +108,11 @@ internal sealed class RestoreRequests(
             {
                 effects.Tell(client, response);
             }
+            else if (request.IsForWaitingGroup && !state.Configuration.IsAwaitingRestore)
+            {
+                // Only the leader can check this: no command that it admits later can overtake the step that it proposes now.
+                effects.Tell(client, new RestoreRefused(CompleteRestore.NoLongerWaits, RaftOutcome.NotDone));
+            }
             else
             {
                 var complete = request with { IsChecked = result.IsValidated };

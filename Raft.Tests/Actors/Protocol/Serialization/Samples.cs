@@ -226,6 +226,7 @@ internal static class Samples
         ("BeginRestore", new BeginRestore(65_541, 0xE306_9283)),
         ("RestoreBlock", new RestoreBlock(127, 65_536, Bytes("piece"))),
         ("CompleteRestore", new CompleteRestore(127) { IsForeign = true }),
+        ("CompleteRestore/waiting", new CompleteRestore(127) { IsForWaitingGroup = true }),
         ("CancelRestore", new CancelRestore(127)),
         ("RestoreCancelled", new RestoreCancelled()),
         ("CheckRestore", new CheckRestore(65_541, "Bank")),

@@ -133,6 +133,43 @@ public sealed class LogArchiveTests
         await cluster.WaitForProblemAsync(HealthCheckKind.Archive, "cannot be");
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task Restore_for_a_waiting_group_is_refused_once_another_operator_has_opened_it(bool isUploading, bool isEmpty)
+    {
+        await using var cluster = new ArchivingCluster().Start();
+        await cluster.WriteAsync("old");
+        await cluster.WaitUntilArchivedAsync();
+        await cluster.RestartAsync(losesDisks: true);
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
+        using var slower = new MemoryStream();
+        await cluster.Runtime.Archive.ExportAsync(slower, ArchiveTarget.Latest with { IsForRestore = true });
+        slower.Position = 0;
+        var overtaking = new Lazy<Task>(() => Task.Run(OpenAndWriteAsync));
+        if (!isUploading)
+        {
+            await overtaking.Value;
+        }
+
+        // The first report comes after the restore has asked a server whether the group waits.
+        var options = new RestoreOptions { Progress = new ProgressCallback(_ => overtaking.Value.GetAwaiter().GetResult()) };
+        var refusal = await Assert.ThrowsAsync<BackupException>(() => cluster.Runtime.Backups.RestoreAsync(slower, options));
+
+        Assert.Contains("no longer waits", refusal.Message);
+        var read = await cluster.Client.ReadAsync((object)new ReadNotes());
+        Assert.Equal(isEmpty ? ["new"] : ["new", "old"], ((Notes)read.Result!).Keys.Order());
+
+        async Task OpenAndWriteAsync()
+        {
+            Task opening = isEmpty ? cluster.Runtime.Archive.StartEmptyAsync() : cluster.RestoreAsync(ArchiveTarget.Latest);
+            await opening;
+            await cluster.WriteAsync("new");
+        }
+    }
+
     [Fact]
     public async Task New_cluster_waits_although_its_coordinator_has_no_store()
     {

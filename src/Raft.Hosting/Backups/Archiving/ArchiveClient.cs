@@ -180,41 +180,54 @@ public sealed class ArchiveClient
             RequireOne(readers, "an index and a timeline belong to one group");
         }
 
+        ImmutableArray<ArchivedGroupReader> waiting = [];
         if (target.IsForRestore)
         {
-            readers = await SelectForRestoreAsync(readers, target, options.Groups.Count > 0, cancellationToken)
-                .ConfigureAwait(false);
+            waiting = await FindWaitingAsync(readers, cancellationToken).ConfigureAwait(false);
+            readers = SelectForRestore(readers, waiting, target, areNamed: options.Groups.Count > 0);
         }
 
-        var export = new ArchiveExport(backup, target, options.Progress, readers[0].Group.Time, cancellationToken);
+        var export = new ArchiveExport(backup, target, options.Progress, readers[0].Group.Time, cancellationToken)
+        {
+            Waiting = waiting,
+        };
         return await ReplayAsync(() => export.RunAsync(readers)).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the groups that wait for a restore. The response may be outdated, so their leaders check again.</summary>
+    private static async Task<ImmutableArray<ArchivedGroupReader>> FindWaitingAsync(
+        ImmutableArray<ArchivedGroupReader> readers, CancellationToken cancellationToken)
+    {
+        var waiting = new List<ArchivedGroupReader>();
+        foreach (var reader in readers)
+        {
+            var configuration = await reader.FindConfigurationAsync(cancellationToken).ConfigureAwait(false);
+            Require(!configuration.IsEmpty, $"group '{reader.Group.Name}' has not been bootstrapped, or does not respond");
+            if (configuration.IsAwaitingRestore)
+            {
+                waiting.Add(reader);
+            }
+        }
+
+        return [.. waiting];
     }
 
     /// <summary>
     /// Leaves out the groups that an interrupted restore has finished, because they may have new writes. A group's own latest
     /// state is never restored: that could only lose what is written during the replay.
     /// </summary>
-    private static async Task<ImmutableArray<ArchivedGroupReader>> SelectForRestoreAsync(
-        ImmutableArray<ArchivedGroupReader> readers, ArchiveTarget target, bool areNamed, CancellationToken cancellationToken)
+    private static ImmutableArray<ArchivedGroupReader> SelectForRestore(
+        ImmutableArray<ArchivedGroupReader> readers, ImmutableArray<ArchivedGroupReader> waiting, ArchiveTarget target,
+        bool areNamed)
     {
-        var serving = new List<ArchivedGroupReader>();
-        foreach (var reader in readers)
+        if (!areNamed && !waiting.IsEmpty)
         {
-            var configuration = await reader.FindConfigurationAsync(cancellationToken).ConfigureAwait(false);
-            Require(!configuration.IsEmpty, $"group '{reader.Group.Name}' has not been bootstrapped, or does not respond");
-            if (!configuration.IsAwaitingRestore)
-            {
-                serving.Add(reader);
-            }
+            return waiting;
         }
 
-        if (!areNamed && serving.Count < readers.Length)
-        {
-            return readers.RemoveRange(serving);
-        }
-
+        var serving = readers.RemoveRange(waiting);
         Require(
-            serving.Count == 0 || target is not { Time: null, Index: null, Timeline: null },
+            serving.IsEmpty || target is not { Time: null, Index: null, Timeline: null },
             $"nothing waits for a restore: {string.Join(", ", serving.Select(static one => one.Group.Name))} already serve. If "
             + "an earlier restore was interrupted, it has finished. To roll back, use --time or --index; to replace the state "
             + "with an earlier cluster's, use --group and --timeline");

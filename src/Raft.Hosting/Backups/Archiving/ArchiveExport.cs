@@ -14,6 +14,9 @@ internal sealed class ArchiveExport(
 
     private volatile BackupProgress _progress = new("listing the archive", 0, 0);
 
+    /// <summary>The groups for which <see cref="BackupGroup.IsForWaitingGroup"/> holds.</summary>
+    public ImmutableArray<ArchivedGroupReader> Waiting { get; init; } = [];
+
     public async Task<BackupManifest> RunAsync(IReadOnlyList<ArchivedGroupReader> readers)
     {
         try
@@ -74,6 +77,7 @@ internal sealed class ArchiveExport(
             Identity = period.Timeline.Group.ToString(),
             StateMachine = header.StateMachine,
             Unconfirmed = plan.Dispute ?? header.Unconfirmed,
+            IsForWaitingGroup = Waiting.Contains(reader),
         };
 
         void Report(string activity, double fraction) =>
