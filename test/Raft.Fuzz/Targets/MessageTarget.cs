@@ -17,6 +17,15 @@ internal sealed class MessageTarget : IFuzzTarget
 
     private readonly RaftMessageSerializer _serializer = new(null!, new PayloadCodec([]));
 
+    /// <summary>Reads each valid message once. The first of a type builds its formatter, which is no cost of an input.</summary>
+    public MessageTarget()
+    {
+        foreach (var golden in GoldenMessages.All)
+        {
+            TryRead(golden.Bytes, golden.Manifest);
+        }
+    }
+
     /// <inheritdoc />
     public string Name => "messages";
 
