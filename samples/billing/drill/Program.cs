@@ -26,6 +26,7 @@ await servers.AwaitLogAsync("raised the group's command version to 1");
 await StepAsync("Killing the leader", servers.KillLeaderAsync);
 
 Console.WriteLine("Restoring the backup from before the migration.");
+servers.RepeatsTimeouts = true;
 await servers.ControlAsync("backup", "restore", servers.BackupFile, "--yes");
 customers.ExpectOnly(backedUp);
 await StepAsync("Killing the leader", servers.KillLeaderAsync);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 
@@ -19,6 +20,12 @@ internal sealed class Servers : IDisposable
 
     public int Release { get; private set; }
 
+    /// <summary>
+    /// Whether a request that timed out is repeated. After the restore of an older release's backup, requests wait until the
+    /// servers have checked its rows, and on a slow machine that takes longer than their timeout.
+    /// </summary>
+    public bool RepeatsTimeouts { get; set; }
+
     public string BackupFile => Path.Combine(_directory, "billing.raftbackup");
 
     public static async Task AwaitAsync(string what, Func<Task<bool>> condition)
@@ -35,7 +42,7 @@ internal sealed class Servers : IDisposable
         }
     }
 
-    /// <summary>Sends a request to any server in service. It is repeated only if that server was killed meanwhile.</summary>
+    /// <summary>Sends a request to any server in service. It is repeated if that server was killed meanwhile.</summary>
     public async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, object? body = null)
     {
         int server, kills;
@@ -49,7 +56,9 @@ internal sealed class Servers : IDisposable
         try
         {
             var content = body is null ? null : JsonContent.Create(body);
-            return await _http.SendAsync(new HttpRequestMessage(method, UrlOf(server) + path) { Content = content });
+            var response = await _http.SendAsync(new HttpRequestMessage(method, UrlOf(server) + path) { Content = content });
+            var hasTimedOut = response.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout;
+            return hasTimedOut && RepeatsTimeouts ? await SendAsync(method, path, body) : response;
         }
         catch (HttpRequestException) when (Volatile.Read(ref _kills[server]) != kills)
         {
