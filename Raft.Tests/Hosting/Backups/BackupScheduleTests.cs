@@ -227,6 +227,29 @@ public sealed class BackupScheduleTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 0)]
+    [InlineData(1, 2)]
+    public async Task Backups_from_the_other_side_of_a_forced_recovery_are_kept(long ownRecoveries, long otherRecoveries)
+    {
+        var written = await File.ReadAllBytesAsync(await WriteFirstBackupAsync(HostGroup.FreePorts(1)));
+        var store = new FolderStore(_directory["other"]);
+        using var observed = new ObservedStore(store.Location);
+        var manifest = await BackupClient.VerifyAsync(new MemoryStream(written));
+        var identities = manifest.Groups.ToDictionary(static group => group.Name, static group => group.Identity);
+        var own = new BackupDirectory(observed, identities, Akka.Event.NoLogger.Instance, ownRecoveries);
+        var other = new BackupDirectory(observed, identities, Akka.Event.NoLogger.Instance, otherRecoveries);
+        var now = DateTimeOffset.UtcNow;
+        string[] keys = [other.KeyAt(now.AddDays(-3)), own.KeyAt(now.AddDays(-2)), own.KeyAt(now.AddDays(-1))];
+        await Task.WhenAll(keys.Select(key => store.PutAsync(key, written)));
+
+        await own.RefreshAsync(now, default);
+        await own.PruneAsync(keep: 1, default);
+
+        Assert.Equal([keys[0], keys[2]], (await store.ListAsync(string.Empty, default)).Select(static one => one.Name));
+    }
+
     [Fact]
     public async Task Idle_schedule_lists_the_store_ever_more_rarely()
     {

@@ -13,7 +13,9 @@ namespace Raft.Backups;
 /// <param name="store">The store, which decodes what it reads.</param>
 /// <param name="identities">The identity of each group, by its name.</param>
 /// <param name="log">Receives a warning for each invalid backup.</param>
-internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<string, string> identities, ILoggingAdapter log)
+/// <param name="recoveries">The number of forced recoveries of all those groups together.</param>
+internal sealed class BackupDirectory(
+    IObjectStore store, IReadOnlyDictionary<string, string> identities, ILoggingAdapter log, long recoveries = 0)
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
     private const string WaitingExtension = ".waiting";
@@ -21,8 +23,9 @@ internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<st
     private static readonly TimeSpan ReadRetryDelay = TimeSpan.FromMinutes(5);
 
     // The end of this cluster's file names. It depends on every group's identity, so the backups of a group that was lost are
-    // never deleted in favour of its empty successor's.
-    private readonly string _suffix = SuffixOf(identities.Values);
+    // never deleted in favour of its empty successor's. It depends on the recoveries too, because the servers that one has
+    // abandoned may still run, and each side must keep the other's backups.
+    private readonly string _suffix = SuffixOf(identities.Values, recoveries);
 
     // The outcome for each file that has been read.
     private readonly Dictionary<Entry, Verdict> _verified = [];
@@ -123,7 +126,11 @@ internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<st
         return true;
     }
 
-    private static string SuffixOf(IEnumerable<string> identities) => $"-{HashOf(identities)}{ArchiveFormat.Extension}";
+    private static string SuffixOf(IEnumerable<string> identities, long recoveries)
+    {
+        var hash = HashOf(recoveries == 0 ? identities : identities.Append($"recovery {recoveries}"));
+        return $"-{hash}{ArchiveFormat.Extension}";
+    }
 
     private static string HashOf(IEnumerable<string> identities) => Convert.ToHexStringLower(
         SHA256.HashData(Encoding.ASCII.GetBytes(string.Concat(identities.Order(StringComparer.Ordinal)))), 0, 8);
@@ -173,7 +180,7 @@ internal sealed class BackupDirectory(IObjectStore store, IReadOnlyDictionary<st
             {
                 var groups = _verified[valid].Manifest!.Groups;
                 _isEarlierRelease[series.Key] = groups.All(group => identities.GetValueOrDefault(group.Name) == group.Identity)
-                    && series.Key == SuffixOf(groups.Select(static group => group.Identity));
+                    && series.Key == SuffixOf(groups.Select(static group => group.Identity), recoveries);
             }
         }
 

@@ -190,6 +190,7 @@ internal sealed class BackupSchedule(
     private async Task<BackupDirectory?> TryIdentifyAsync(CancellationToken stopping)
     {
         var identities = new Dictionary<string, string>();
+        var recoveries = 0L;
         foreach (var group in client.Select(new BackupOptions { Groups = settings.Groups }))
         {
             try
@@ -202,6 +203,7 @@ internal sealed class BackupSchedule(
                 }
 
                 identities[group.Name] = configuration.Identity.ToString();
+                recoveries += configuration.Recoveries.Term >> TermLimits.ElectionBits;
             }
             catch (RaftRequestException failure)
             {
@@ -212,7 +214,7 @@ internal sealed class BackupSchedule(
         }
 
         _observed = _observed with { Failure = null };
-        return new BackupDirectory(store, identities, _log);
+        return new BackupDirectory(store, identities, _log, recoveries);
     }
 
     private async Task WriteAsync(BackupDirectory files, CancellationToken stopping)
