@@ -28,7 +28,10 @@ internal sealed class ProcessArchive
                 continue;
             }
 
-            var group = new ArchivedGroup(runtime.ActorSystem, backup, runtime.BackupStore!, _settings.Archive!);
+            var group = new ArchivedGroup(runtime.ActorSystem, backup, runtime.BackupStore!, _settings.Archive!)
+            {
+                Codec = _settings.BackupCodec,
+            };
             readers.Add(new ArchivedGroupReader(group, () => CreateReplayEnvironment(definition, server?.Settings)));
             if (server is not null)
             {

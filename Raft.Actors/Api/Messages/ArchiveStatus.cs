@@ -33,6 +33,15 @@ public sealed record ArchiveStatus
     /// <summary>The timeline in which a base leads to that entry; null if none is known to.</summary>
     [Key(6)] internal string? Timeline { get; init; }
 
+    /// <summary>The ID of the key with which the leader encrypts the archive; null if it has none.</summary>
+    [Key(7)] internal string? KeyId { get; init; }
+
+    /// <summary>
+    /// Whether the <see cref="Problem"/> is that this follower could not restore what its leader archives, because their settings
+    /// differ. The leader cannot know that.
+    /// </summary>
+    [Key(8)] internal bool DiffersFromLeader { get; init; }
+
     private static DateTimeOffset? TimeOf(long timestamp) =>
         timestamp > 0 && timestamp <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
             ? DateTimeOffset.FromUnixTimeMilliseconds(timestamp)

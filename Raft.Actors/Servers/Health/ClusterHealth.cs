@@ -36,7 +36,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 return Degraded;
             }
 
-            return FailedCheck is null ? Healthy : Warning;
+            return FailedCheck is null && ArchiveMismatch is null ? Healthy : Warning;
         }
     }
 
@@ -49,9 +49,17 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
             var cause = Troubled?.Quarantine is { } quarantine ? $"{quarantine}." : null;
-            return string.Join(' ', Backfills.Prepend(cause).Prepend(verdict).Append(FailedCheck).OfType<string>());
+            string?[] sentences = [verdict, cause, .. Backfills, ArchiveMismatch, FailedCheck];
+            return string.Join(' ', sentences.OfType<string>());
         }
     }
+
+    /// <summary>A sentence about a follower that could not restore its leader's archive; null if there is none.</summary>
+    private string? ArchiveMismatch => (
+        from one in Groups
+        from member in one.Members
+        where member.Status?.Archive?.DiffersFromLeader == true
+        select $"But in {one.Name}, {member.Server.Id} reports that {member.Status!.Archive!.Problem}.").FirstOrDefault();
 
     /// <summary>A sentence about each kind of work on the leaders' data. Partitions are added up.</summary>
     private IEnumerable<string> Backfills => Groups.SelectMany(static group => group.Leader?.DataProgress ?? [])

@@ -34,6 +34,9 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     /// <summary>Further settings below <c>raft</c>.</summary>
     public string Settings { get; set; } = string.Empty;
 
+    /// <summary>Returns a server's own settings below <c>raft</c>, by its ID; null if none has any.</summary>
+    public Func<string, string>? SettingsOf { get; set; }
+
     public static async Task WaitAsync(Func<Task<bool>> condition)
     {
         using var deadline = new CancellationTokenSource(Store.WaitTimeout);
@@ -129,6 +132,16 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
 
     public async Task<long> WriteAsync(string key) => (await Client.ApplyAsync(new Note(key))).Index;
 
+    /// <summary>Makes a server the leader of a group that has one.</summary>
+    public async Task LeadAsync(int server)
+    {
+        var status = await Servers[server].GetServer(Diary).Ask<RaftStatus>(new GetStatus());
+        if (status.Role != RaftRole.Leader)
+        {
+            await Client.RequestAsync<LeadershipTransferred>(new TransferLeadership(status.ServerId));
+        }
+    }
+
     public Task<RaftStatus> StatusAsync(string group = Diary) => Runtime.GetServer(group).Ask<RaftStatus>(new GetStatus());
 
     public Task<string?> FindProblemAsync(HealthCheckKind kind, string group = Diary) =>
@@ -186,6 +199,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
               backup { url = {{HoconText.Quote(FolderOf?.Invoke(directory) ?? Folder)}}, archive-interval = 100ms }
             }
             raft { {{Settings}} }
+            raft { {{SettingsOf?.Invoke(directory)}} }
             """);
     });
 }

@@ -4,7 +4,9 @@ using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
+using Raft.Settings;
 using Raft.Tests.Documentation;
+using Raft.Tests.Hosting.Backups.Stores;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
@@ -245,15 +247,43 @@ public sealed class LogArchiveTests
         await cluster.StopAsync();
         cluster.FolderOf = server => server == "n1" ? $"{cluster.Folder}-other" : cluster.Folder;
         await cluster.Start().WriteAsync("a");
-        if ((await cluster.StatusAsync()).Role == RaftRole.Leader)
-        {
-            await cluster.Client.RequestAsync<LeadershipTransferred>(new TransferLeadership(new ServerId("n1")));
-        }
+        await cluster.LeadAsync(1);
 
         await cluster.WaitForProblemAsync(HealthCheckKind.Archive, "the same store");
 
         var refused = await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest));
         Assert.Contains("lacks the running group's latest writes", refused.Message);
+    }
+
+    [Theory]
+    [InlineData("url = none", "does not archive the log")]
+    [InlineData("archive-log = off", "does not archive the log")]
+    [InlineData("url = $other", "the same store")]
+    [InlineData("encryption-key = \"\"", "not encrypted")]
+    [InlineData($"encryption-key = [\"{ObjectCodecTests.NewKey}\"]", "encrypted with the key of ID")]
+    public async Task Leader_whose_archive_a_follower_cannot_restore_is_in_every_verdict_until_it_steps_down(
+        string leadersSetting, string expected)
+    {
+        await using var cluster = new ArchivingCluster(2);
+        cluster.Settings = $"backup.encryption-key = [\"{ObjectCodecTests.OldKey}\"]";
+        await cluster.Start().WaitUntilArchivedAsync();
+        await cluster.StopAsync();
+        var differing = leadersSetting.Replace("$other", HoconText.Quote($"{cluster.Folder}-other"));
+        cluster.SettingsOf = server => server == "n1" ? $"backup.{differing}" : string.Empty;
+        await cluster.Start().WriteAsync("a");
+
+        await cluster.LeadAsync(1);
+
+        await cluster.WaitForProblemAsync(HealthCheckKind.Archive, expected);
+        foreach (var server in cluster.Servers)
+        {
+            var health = await ClusterHealth.SurveyAsync(server.ActorSystem, Diary, Store.WaitTimeout, default);
+            Assert.NotEqual(ClusterHealth.Healthy, health.State);
+            Assert.Contains(expected, health.Verdict);
+        }
+
+        await cluster.LeadAsync(0);
+        await WaitAsync(async () => await cluster.FindProblemAsync(HealthCheckKind.Archive) is null);
     }
 
     [Fact]

@@ -12,6 +12,9 @@ internal sealed record ArchivedGroup(ActorSystem System, GroupBackup Backup, IOb
 {
     public string Name => Backup.Name;
 
+    /// <summary>The codec with which the <see cref="Store"/> encodes its objects.</summary>
+    public ObjectCodec Codec { get; init; } = ObjectCodec.Unencrypted;
+
     public RaftClient Client => Backup.Client;
 
     public TimeProvider Time => Client.Environment.Time;

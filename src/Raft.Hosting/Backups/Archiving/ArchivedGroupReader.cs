@@ -166,8 +166,11 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         while (group.Time.GetElapsedTime(startedAt) < group.Settings.MaxLag)
         {
             var status = await TryRequestAsync<RaftStatus>(new GetStatus(), cancellationToken).ConfigureAwait(false);
-            if (status?.Archive is not { Lag: not null } archive
-                || (archive.LastIndex >= barrier.Index && archive.Lag <= group.Time.GetElapsedTime(startedAt)))
+
+            // Any server may respond. A follower without an archiver knows nothing of the leader's progress.
+            var isHopeless = status is null or { Role: RaftRole.Leader, Archive: null or { Lag: null } };
+            var archive = status?.Archive;
+            if (isHopeless || (archive?.LastIndex >= barrier.Index && archive.Lag <= group.Time.GetElapsedTime(startedAt)))
             {
                 break;
             }

@@ -25,6 +25,8 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         new ArchiveStatus { Lag = TimeSpan.Zero, Problem = "the log archive has not been checked since this process started" },
         group.Time.GetTimestamp());
 
+    // Why this follower could not restore what its last leader has archived.
+    private volatile string? _mismatch;
     private Leadership? _leading;
     private bool _isLagKnown;
     private (string Timeline, long At, bool IsShared)? _storeCheck;
@@ -36,14 +38,15 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     {
         var observed = _observed;
         var lag = observed.Status.Lag!.Value + Time.GetElapsedTime(observed.At);
-        var problem = observed.Status.Problem;
+        var mismatch = _mismatch;
+        var problem = mismatch ?? observed.Status.Problem;
         if (problem is null && lag > group.Settings.MaxLag)
         {
             problem = $"the log archive is {(long)lag.TotalSeconds} s behind, and a loss of all servers would cost that: "
                 + (observed.Failure ?? $"{group.Store.Location} is too slow, or the group has no leader");
         }
 
-        return observed.Status with { Lag = lag, Problem = problem };
+        return observed.Status with { Lag = lag, Problem = problem, DiffersFromLeader = mismatch is not null };
     }
 
     /// <summary>Archives until it is cancelled. It never fails.</summary>
@@ -132,6 +135,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             return await FollowAsync(log, stopping).ConfigureAwait(false);
         }
 
+        _mismatch = null;
         if (log.IsAwaitingRestore)
         {
             return await OpenUnlessSuccessorAsync(log, stopping).ConfigureAwait(false);
@@ -170,16 +174,14 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             var response = await group.Client.Actor.AskRemoteAsync(request, PeerTimeout, stopping).ConfigureAwait(false);
             if (response is RaftStatus { Role: RaftRole.Leader, Archive: { Lag: not null } status })
             {
-                var mismatch = _storeCheck is { IsShared: false } check && check.Timeline == status.Timeline
-                    ? $"the leader's archive is not in {group.Store.Location}; all servers need the same store"
-                    : null;
-                _observed = new Observation(status with { Problem = status.Problem ?? mismatch }, askedAt);
+                _mismatch = FindMismatch(status);
+                _observed = new Observation(status, askedAt);
                 _isLagKnown = status.Problem is null || _isLagKnown;
                 await CheckStoreAsync(status, stopping).ConfigureAwait(false);
             }
             else if (response is RaftStatus { Role: RaftRole.Leader } other)
             {
-                _observed = _observed with { Failure = $"the leader {other.ServerId} does not archive it; check its settings" };
+                _mismatch = $"the leader {other.ServerId} does not archive the log; check its raft.backup settings";
             }
         }
         catch (AskTimeoutException)
@@ -188,6 +190,28 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
 
         return log.IsAwaitingRestore ? ElectionPollInterval : PeerTimeout;
+    }
+
+    /// <summary>Returns why this follower could not restore what the leader archives; null if it knows of no reason.</summary>
+    private string? FindMismatch(ArchiveStatus leaders)
+    {
+        if (leaders.Timeline is null)
+        {
+            return null;
+        }
+
+        if (_storeCheck is { IsShared: false } check && check.Timeline == leaders.Timeline)
+        {
+            return $"the leader's archive is not in {group.Store.Location}; all servers need the same store";
+        }
+
+        if (group.Codec.CanRead(leaders.KeyId))
+        {
+            return null;
+        }
+
+        var encryption = leaders.KeyId is { } id ? $"encrypted with the key of ID {id}" : "not encrypted";
+        return $"the leader's archive is {encryption}, so a follower cannot read it; all servers need the same encryption keys";
     }
 
     /// <summary>Checks now and then that this follower's store has what the leader says that it has archived.</summary>
@@ -379,6 +403,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         status = status with
         {
             Timeline = leading.Folder.Timeline.Name,
+            KeyId = group.Codec.KeyId,
             FromTimestamp = from,
             ToTimestamp = Math.Max(leading.LastTimestamp, coverage.RestorableTo),
             Problem = coverage.Failure ?? (_isLagKnown ? null : "the log archive is catching up after a restart"),

@@ -141,6 +141,14 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
             var period = survey.Periods.LastOrDefault(one => one.Last.Index >= written);
             if (period is null)
             {
+                if (_coverage.RestorableFrom is not null)
+                {
+                    group.Log.Warning(
+                        "The log archive of {Group} has lost objects, so its latest writes cannot be restored until it has a new "
+                        + "base. Check what deletes or changes objects in {Store}",
+                        group.Name, group.Store.Location);
+                }
+
                 _coverage = _coverage with { RestorableFrom = null };
                 return (survey, null);
             }
