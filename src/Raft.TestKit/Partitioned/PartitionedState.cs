@@ -149,8 +149,11 @@ internal sealed class PartitionedState
 
     public void HealLink(ServerId from, ServerId to)
     {
-        _cuts.Remove((from, to));
-        _groups.Values.ToList().ForEach(group => group.Network.Heal(from, to));
+        // A fault may end after all faults were healed. It must not undo a cut that was made since.
+        if (_cuts.Remove((from, to)))
+        {
+            _groups.Values.ToList().ForEach(group => group.Network.Heal(from, to));
+        }
     }
 
     /// <summary>Cuts or heals all links between the replicas of one partition. Other partitions are not affected.</summary>

@@ -42,6 +42,9 @@ internal sealed class Replica
     /// <summary>Whether the callbacks of its snapshots and restores sometimes throw.</summary>
     public bool HasFailingCallbacks { get; set; }
 
+    /// <summary>How many of those callbacks have thrown.</summary>
+    public int CallbackFailures { get; private set; }
+
     /// <summary>Whether a row of a typed state in memory may have a flipped bit.</summary>
     public bool HasDamagedRow { get; set; }
 
@@ -93,6 +96,7 @@ internal sealed class Replica
     {
         if (HasFailingCallbacks && _random.Chance(0.3))
         {
+            CallbackFailures++;
             Cluster.Coverage.Add("snapshot callback failed");
             throw new SimulatedFaultException("a simulated failure of a snapshot's callback");
         }

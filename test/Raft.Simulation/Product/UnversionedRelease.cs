@@ -61,13 +61,16 @@ internal static class UnversionedRelease
     {
         var node = replica.Node!.Value;
         var startedAt = replica.Cluster.World.Now;
+        var earlierFailures = replica.CallbackFailures;
         var isCaughtUp = node.LastApplied == node.Log.LastIndex && node.LastApplied > node.Log.BaseIndex;
         var last = isCaughtUp ? node.Log[node.LastApplied] : null;
         var network = replica.Group.Service.State.NetworkOf(replica.Group.Id);
         var client = new CallbackActorRef(replica.Cluster.World, replica.Group.Service.Admin.Actor.Path, (response, _) =>
         {
-            // A node whose journal fails does not stop gracefully.
-            if (response is ShutdownComplete && isCaughtUp && replica.Disk.FailingUntil < startedAt)
+            // A node whose journal fails does not stop gracefully. A state that can be neither hashed nor stored in a snapshot
+            // leaves nothing to compare the replay with.
+            var isRecorded = replica.Disk.FailingUntil < startedAt && replica.CallbackFailures - earlierFailures < 2;
+            if (response is ShutdownComplete && isCaughtUp && isRecorded)
             {
                 onStopped(last);
             }
