@@ -252,6 +252,11 @@ internal static class ClusterFaults
             }
         }
 
+        if (cluster.Plan.StagesRaces && replicas is [{ Group.Service.IsPartitioned: false } only])
+        {
+            await StagedRaces.LoseExporterAsync(run, only);
+        }
+
         await run.WaitAsync();
         replicas.ForEach(static replica => replica.Divergence = null);
     }

@@ -41,6 +41,9 @@ internal sealed record ClusterPlan(
     /// <summary>Whether the unpartitioned groups archive their logs to a <see cref="SimulatedBucket"/>.</summary>
     public bool IsArchived { get; init; }
 
+    /// <summary>Whether some faults are timed by <see cref="StagedRaces"/>.</summary>
+    public bool StagesRaces { get; init; }
+
     /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
     public IEnumerable<string> Options => new[]
     {
@@ -49,12 +52,13 @@ internal sealed record ClusterPlan(
         HasLeaderLeases ? "leases" : null,
         HasWideWorkload ? "wide" : null,
         IsArchived ? "archive" : null,
+        StagesRaces ? "races" : null,
         Features.Count == 1 ? "single" : null,
         Features.Any(static feature => feature.Partitions > 0) ? "partitioned" : "plain",
     }.OfType<string>();
 
     public static ImmutableArray<string> OptionNames { get; } =
-        ["list", "discovery", "large", "leases", "wide", "archive", "single", "plain", "partitioned"];
+        ["list", "discovery", "large", "leases", "wide", "archive", "races", "single", "plain", "partitioned"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];
@@ -119,6 +123,7 @@ internal sealed record ClusterPlan(
             HasLeaderLeases = deployment.Chance(0.3),
             HasWideWorkload = SeededRandom.Stream(seed, "wide workload").Chance(0.5),
             IsArchived = SeededRandom.Stream(seed, "archive").Chance(0.3) && features.Exists(static one => one.Partitions == 0),
+            StagesRaces = SeededRandom.Stream(seed, "races").Chance(0.1),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
             WatchBytes = random.Pick(1000, 5000, 4 << 20),

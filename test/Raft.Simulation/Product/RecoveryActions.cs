@@ -130,6 +130,11 @@ internal static class RecoveryActions
             await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
         }
 
+        if (run.Cluster.Plan.StagesRaces && service is { IsDurable: true, IsPartitioned: false })
+        {
+            await StagedRaces.AwaitFetchedStateAsync(survivor);
+        }
+
         if (service.IsRewinding || run.Cluster.IsHealed || run.Cluster.IsReserved || !CanBeLost(group) || !CanSurvive(survivor))
         {
             return;
