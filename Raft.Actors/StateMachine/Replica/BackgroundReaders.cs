@@ -22,7 +22,9 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
     /// <summary>Takes a canonical snapshot for hashing. Returns null if the state machine provides none.</summary>
     /// <param name="isHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
     /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
-    public ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable, ReadOnlyMemory<byte> selection = default)
+    /// <param name="verb">What the log says has failed, if taking the snapshot does.</param>
+    public ICanonicalSnapshot? TakeCanonicalSnapshot(
+        out bool? isHashable, ReadOnlyMemory<byte> selection = default, string verb = "hash")
     {
         isHashable = false;
         if (!IsAtAppliedIndex)
@@ -45,7 +47,7 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
         catch (Exception exception)
         {
             isHashable = null;
-            OnReadFailed("hash", exception);
+            OnReadFailed(verb, exception);
             return null;
         }
     }

@@ -17,7 +17,8 @@ internal sealed class StateQuarantine(
     /// </summary>
     public void SaveSnapshot(GroupIdentity group, LogEntry result)
     {
-        if (state.Disk is not null || _quarantineWriter is not null || readers.TakeCanonicalSnapshot(out _) is not { } snapshot)
+        if (state.Disk is not null || _quarantineWriter is not null
+            || readers.TakeCanonicalSnapshot(out _, verb: "quarantine") is not { } snapshot)
         {
             return;
         }

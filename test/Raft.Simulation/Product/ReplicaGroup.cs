@@ -150,7 +150,10 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
         var isOutvoted = node.Integrity is { IsIsolated: true, LastCheck: { } check }
             && check.Find(replica.Id, replica.Disk.Durable.Journal) is { Outcome: ReplicaOutcome.Outvoted };
-        if (isOutvoted && service is LedgerService { IsDurable: false } && !replica.Files.HasBegunArchive)
+
+        // A state machine that throws instead of taking a snapshot leaves nothing to save.
+        var mustSave = service is LedgerService { IsDurable: false } && replica.CallbackFailures == 0;
+        if (isOutvoted && mustSave && !replica.Files.HasBegunArchive)
         {
             Cluster.Report($"an outvoted state was not quarantined; {Name} {replica}");
         }
