@@ -50,6 +50,33 @@ public sealed class RaftRemotingTests
     }
 
     /// <summary>
+    /// A proxy closes a connection at once while its peer is down. Whether that overtakes the handshake is a race, so the test
+    /// connects many times.
+    /// </summary>
+    [Theory]
+    [InlineData("sockets")]
+    [InlineData("dot-netty")]
+    public async Task Connection_that_closes_before_the_handshake_fails_without_waiting_for_the_timeout(string transport)
+    {
+        var ports = HostGroup.FreePorts(2);
+        using var proxy = new TcpProxy(ports[0], ports[1]);
+        using var system = ActorSystem.Create("raft", ConfigurationFactory.ParseString($$"""
+            raft.remoting.transport = {{transport}}
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0, connection-timeout = 1h }
+            """).WithFallback(RaftRemoting.Defaults));
+
+        for (var attempt = 0; attempt < 500; attempt++)
+        {
+            // Each attempt has an address of its own, because repeated attempts are slowed down.
+            var peer = system.ActorSelection($"akka.tcp://peer{attempt}@127.0.0.1:{ports[0]}/user");
+            Assert.Null((await peer.Ask<ActorIdentity>(new Identify(attempt), TimeSpan.FromSeconds(30))).Subject);
+        }
+
+        await system.Terminate();
+    }
+
+    /// <summary>
     /// With port reuse, Linux would let both systems listen on the port, and would distribute the connections between them.
     /// </summary>
     [Theory]

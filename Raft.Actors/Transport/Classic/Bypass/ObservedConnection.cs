@@ -19,6 +19,7 @@ internal sealed class ObservedConnection : AssociationHandle, IHandleEventListen
     private readonly bool _isOutgoing;
     private volatile IHandleEventListener _reader = null!;
     private volatile Address? _peer;
+    private volatile bool _hasWritten;
 
     /// <summary>Wraps a connection. Nothing must have been read from it yet.</summary>
     /// <param name="bypass">The transport's bypass.</param>
@@ -54,6 +55,13 @@ internal sealed class ObservedConnection : AssociationHandle, IHandleEventListen
             _bypass.OnRefused(peer);
         }
 
+        if (_isOutgoing && !_hasWritten)
+        {
+            _hasWritten = true;
+            WriteHandshake(payload);
+            return true;
+        }
+
         return IsTakenOver || _inner.Write(payload);
     }
 
@@ -76,6 +84,23 @@ internal sealed class ObservedConnection : AssociationHandle, IHandleEventListen
         }
 
         _reader.Notify(ev);
+    }
+
+    /// <summary>
+    /// A new connection refuses a write only if it has closed already, as a proxy's does while its peer is down. Until the
+    /// handshake is written, Akka.Remote 1.5.75 ignores that close, and repeats the write for all of <c>connection-timeout</c>.
+    /// The peer would be unreachable that long. So the handshake always counts as written, and the close is reported after it.
+    /// </summary>
+    private void WriteHandshake(ByteString handshake)
+    {
+        if (!_inner.Write(handshake))
+        {
+            _ = ReadHandlerSource.Task.ContinueWith(
+                static reader => reader.Result.Notify(new Disassociated(DisassociateInfo.Unknown)),
+                CancellationToken.None,
+                TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default);
+        }
     }
 
     private void Observe(ControlFrame frame)
