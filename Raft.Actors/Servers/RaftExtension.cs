@@ -51,6 +51,12 @@ public sealed class RaftExtension : IExtension
     /// </summary>
     internal ConcurrentDictionary<string, StartedServer> DynamicServers { get; } = new();
 
+    /// <summary>
+    /// The work that coordinated shutdown awaits before it stops a group's server, by group name. It must not fail. A task of
+    /// its own would not do, because servers stop in the first phase, and the tasks of one phase run concurrently.
+    /// </summary>
+    internal ConcurrentDictionary<string, Func<Task>> BeforeShutdown { get; } = new();
+
     /// <summary>What the groups of this actor system share.</summary>
     internal ServerProcess Process { get; }
 
@@ -312,6 +318,11 @@ public sealed class RaftExtension : IExtension
             $"shut-down-{ServerPath.NameOf(settings.Group)}",
             async () =>
             {
+                if (BeforeShutdown.TryGetValue(settings.Group, out var work))
+                {
+                    await work().ConfigureAwait(false);
+                }
+
                 await ShutDownAsync(supervisor, settings).ConfigureAwait(false);
                 return Akka.Done.Instance;
             });

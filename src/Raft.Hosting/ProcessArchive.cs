@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Akka.Event;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.Settings;
@@ -11,7 +12,6 @@ internal sealed class ProcessArchive
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(2);
 
     private readonly RuntimeSettings _settings;
-    private readonly List<Func<Task>> _stops = [];
 
     public ProcessArchive(RaftRuntime runtime)
     {
@@ -39,7 +39,7 @@ internal sealed class ProcessArchive
                 ArchiveReplay.DeleteDirectory(DirectoryOf(server.Settings));
                 var archiver = new LogArchiver(group, server.Actor);
                 server.Metrics!.DescribeArchive = archiver.Describe;
-                Start(archiver, runtime.ActorSystem);
+                Start(archiver, group);
             }
         }
 
@@ -81,34 +81,37 @@ internal sealed class ProcessArchive
             : "its state machine persists itself (raft.snapshots.restore-on-start = off), so it gets only the scheduled backups";
     }
 
-    /// <summary>Archives what this process's leaders have applied, as far as a moment allows, and stops. Idempotent.</summary>
-    public Task StopAsync() => Task.WhenAll(_stops.Select(static stop => stop()));
-
     private static RaftSettings ReadSettings(RuntimeSettings settings, string group) => RaftSettings.Create(
         settings.IsClientOnly
             ? ConfigurationFactory.ParseString("raft.server-id = replay").WithFallback(settings.Config)
             : settings.Config,
         group);
 
-    private void Start(LogArchiver archiver, ActorSystem system)
+    private static void Start(LogArchiver archiver, ArchivedGroup group)
     {
         var stopping = new CancellationTokenSource();
         var running = Task.Run(() => archiver.RunAsync(stopping.Token));
-        var stopped = new Lazy<Task>(async () =>
+
+        // A leader that has begun to stop no longer passes its entries to the archive.
+        RaftExtension.Get(group.System).BeforeShutdown[group.Name] = StopAsync;
+        group.System.RegisterOnTermination(stopping.Cancel);
+
+        async Task StopAsync()
         {
             using var timeout = new CancellationTokenSource(FlushTimeout);
             await stopping.CancelAsync().ConfigureAwait(false);
-
-            // A folder on a disk that hangs does not notice a cancellation.
-            await FlushAsync(timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        });
-        _stops.Add(() => stopped.Value);
-        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-archiver", async () =>
-        {
-            await stopped.Value.ConfigureAwait(false);
-            return Akka.Done.Instance;
-        });
-        system.RegisterOnTermination(stopping.Cancel);
+            try
+            {
+                // A folder on a disk that hangs does not notice a cancellation.
+                await FlushAsync(timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
+            }
+            catch (Exception failure)
+            {
+                // Whatever has failed, the process must stop. The next leader archives these entries.
+                var reason = timeout.IsCancellationRequested ? $"it took over {FlushTimeout.TotalSeconds} s" : failure.Message;
+                group.Log.Warning("Failed to archive the last writes of {Group} before stopping: {Reason}", group.Name, reason);
+            }
+        }
 
         async Task FlushAsync(CancellationToken timeout)
         {

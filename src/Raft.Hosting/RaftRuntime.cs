@@ -306,9 +306,6 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     private async Task TerminateAsync()
     {
-        // A leader that has begun to stop no longer passes its entries to the archive.
-        await _archive.StopAsync().ConfigureAwait(false);
-
         // The host's shutdown timeout does not apply here, because each coordinated shutdown phase has its own timeout.
         await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
 

@@ -25,6 +25,12 @@ internal sealed record AppliedEntries(GroupIdentity Group, long Term, long BaseI
     /// <summary>Whether the server leads, and has applied everything that earlier leaders have committed.</summary>
     public bool IsLeader { get; init; }
 
+    /// <summary>
+    /// The highest index that this server may have acknowledged. It can exceed <see cref="LastApplied"/>, because the state
+    /// machine responds to its clients before it reports to the node.
+    /// </summary>
+    public long LastAcknowledged { get; init; }
+
     /// <summary>For how long another leader may have acknowledged writes that this one does not know of.</summary>
     public TimeSpan Staleness { get; init; }
 

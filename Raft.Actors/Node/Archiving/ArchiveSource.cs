@@ -34,6 +34,7 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
         var applied = new AppliedEntries(state.Identity.Group, state.Term, log.BaseIndex, machine.LastApplied)
         {
             IsLeader = isLeader && log.TermAt(machine.LastApplied) == state.Term,
+            LastAcknowledged = machine.StoppedReason is null ? machine.LastDispatched : machine.LastApplied,
             Staleness = staleness,
             LeaderAddress = isLeader ? null : state.LeaderAddress,
             IsAwaitingRestore = state.Configuration.IsAwaitingRestore,

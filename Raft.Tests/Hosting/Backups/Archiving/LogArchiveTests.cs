@@ -68,6 +68,31 @@ public sealed class LogArchiveTests
         Assert.Equal(["a", "b"], await cluster.ReplayAsync(new ArchiveTarget { Time = DateTimeOffset.UtcNow }, client));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Graceful_stop_archives_a_write_that_the_node_does_not_know_as_applied_yet(bool startsWithActorSystem)
+    {
+        using var mayReport = new ManualResetEventSlim();
+        await using var cluster = new ArchivingCluster { Settings = "backup.archive-interval = 2s" };
+        cluster.Groups = raft => raft.AddGroup(Diary, () => new LateReporter("b", mayReport), Notebook.Types);
+        await cluster.Start().WaitUntilArchivedAsync();
+        var segments = cluster.Objects("log").Length;
+        await cluster.WriteAsync("a");
+        await cluster.Runtime.GetServer(Diary).Ask<Applied>(new Apply(new Note("b")));
+
+        // The node learns of "b" only after the stop has archived "a".
+        var stop = startsWithActorSystem
+            ? CoordinatedShutdown.Get(cluster.Runtime.ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance)
+            : cluster.StopAsync();
+        await WaitAsync(() => Task.FromResult(cluster.Objects("log").Length > segments));
+        mayReport.Set();
+        await stop;
+        await cluster.RestartAsync(losesDisks: true);
+
+        Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
+    }
+
     [Fact]
     public async Task New_cluster_waits_until_every_kind_of_state_is_restored_and_then_issues_higher_tokens()
     {
@@ -574,5 +599,37 @@ public sealed class LogArchiveTests
     {
         var refusal = await cluster.Runtime.GetServer(group).Ask<object>(request, Store.WaitTimeout);
         Assert.Contains("raftctl archive", Assert.IsType<Unavailable>(refusal).Message);
+    }
+
+    /// <summary>A notebook that pauses after its response to one note. The report to the node reads its property.</summary>
+    private sealed class LateReporter(string key, ManualResetEventSlim mayReport) : IStateMachine, IStagingStateMachine
+    {
+        private readonly Notebook _notebook = new();
+        private bool _hasAppliedKey;
+
+        public bool IsStaging
+        {
+            get
+            {
+                if (_hasAppliedKey)
+                {
+                    mayReport.Wait(Store.WaitTimeout);
+                }
+
+                return false;
+            }
+        }
+
+        public object? Apply(in Command command)
+        {
+            _hasAppliedKey |= ((Note)command.Value!).Key == key;
+            return _notebook.Apply(command);
+        }
+
+        public object? Query(object query) => _notebook.Query(query);
+
+        public IStateMachineSnapshot TakeSnapshot() => _notebook.TakeSnapshot();
+
+        public IStateMachineRestore BeginRestore() => _notebook.BeginRestore();
     }
 }

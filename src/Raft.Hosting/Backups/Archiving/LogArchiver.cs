@@ -16,6 +16,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StoreCheckInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan FlushPollInterval = TimeSpan.FromMilliseconds(10);
 
     // A new leader must take over soon, and a new group waits for its archiver before it serves.
     private static readonly TimeSpan ElectionPollInterval = TimeSpan.FromMilliseconds(100);
@@ -68,22 +69,54 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
     }
 
-    /// <summary>After <see cref="RunAsync"/>, archives the rest, because the next leader may be stopped too.</summary>
+    /// <summary>
+    /// After <see cref="RunAsync"/>, archives the writes that have been acknowledged so far, because the next leader may be
+    /// stopped too. It does nothing on a follower.
+    /// </summary>
     public async Task FlushAsync(CancellationToken timeout)
     {
-        var hasMore = _leading is not null;
-        while (hasMore && !timeout.IsCancellationRequested)
+        if (_leading is not { } leading)
         {
-            hasMore = await TryStepAsync(timeout, isLast: true).ConfigureAwait(false) == TimeSpan.Zero;
+            return;
+        }
+
+        // Clients may go on writing, so only the first read sets the goal.
+        long? goal = null;
+        while (goal is null || leading.LastIndex < goal)
+        {
+            var log = await ReadAsync(leading.LastIndex, group.Settings.SegmentBytes, timeout).ConfigureAwait(false);
+            if (log is not { IsLeader: true, PreviousTerm: not null } || log.Term != leading.Term)
+            {
+                return;
+            }
+
+            goal ??= log.LastAcknowledged;
+            if (!log.Entries.IsEmpty)
+            {
+                await WriteSegmentAsync(leading, log, timeout).ConfigureAwait(false);
+            }
+            else if (leading.LastIndex < goal)
+            {
+                await Time.DelayAsync(FlushPollInterval, timeout).ConfigureAwait(false);
+            }
         }
     }
 
+    private static async Task WriteSegmentAsync(Leadership leading, AppliedEntries log, CancellationToken stopping)
+    {
+        var skips = log.Skips.RemoveAll(skip => skip.At < log.Entries[0].Index);
+        await leading.Folder.WriteAsync(new ArchiveSegment(log.PreviousTerm!.Value, log.Entries, skips), stopping)
+            .ConfigureAwait(false);
+        leading.LastIndex = log.Entries[^1].Index;
+        leading.LastTimestamp = log.Entries[^1].Timestamp;
+    }
+
     /// <summary>Runs one step, and returns the time from its start to that of the next.</summary>
-    private async Task<TimeSpan> TryStepAsync(CancellationToken stopping, bool isLast = false)
+    private async Task<TimeSpan> TryStepAsync(CancellationToken stopping)
     {
         try
         {
-            return await StepAsync(isLast, stopping).ConfigureAwait(false);
+            return await StepAsync(stopping).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
@@ -97,7 +130,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
     }
 
-    private async Task<TimeSpan> StepAsync(bool isLast, CancellationToken stopping)
+    private async Task<TimeSpan> StepAsync(CancellationToken stopping)
     {
         var readAt = Time.GetTimestamp();
         var log = await ReadAsync(_leading?.LastIndex, group.Settings.SegmentBytes, stopping).ConfigureAwait(false);
@@ -123,11 +156,6 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         {
             _leading = null;
             await ended.Maintenance.StopAsync().ConfigureAwait(false);
-        }
-
-        if (isLast)
-        {
-            return ElectionPollInterval;
         }
 
         if (!log.IsLeader)
@@ -338,13 +366,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
     private async Task<TimeSpan> ContinueAsync(Leadership leading, AppliedEntries log, long readAt, CancellationToken stopping)
     {
-        if (log.Entries is [var first, ..])
+        if (!log.Entries.IsEmpty)
         {
-            var skips = log.Skips.RemoveAll(skip => skip.At < first.Index);
-            await leading.Folder.WriteAsync(new ArchiveSegment(log.PreviousTerm!.Value, log.Entries, skips), stopping)
-                .ConfigureAwait(false);
-            leading.LastIndex = log.Entries[^1].Index;
-            leading.LastTimestamp = log.Entries[^1].Timestamp;
+            await WriteSegmentAsync(leading, log, stopping).ConfigureAwait(false);
             leading.WrittenAt = readAt;
         }
         else if (leading.LastIndex < log.LastApplied)
