@@ -9,8 +9,6 @@ namespace Raft.Hosting;
 /// <summary>Connects a runtime's groups to the log archive: runs their archivers, and creates its client.</summary>
 internal sealed class ProcessArchive
 {
-    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(2);
-
     private readonly RuntimeSettings _settings;
 
     public ProcessArchive(RaftRuntime runtime)
@@ -98,8 +96,7 @@ internal sealed class ProcessArchive
 
         async Task StopAsync()
         {
-            using var timeout = new CancellationTokenSource(FlushTimeout);
-            await stopping.CancelAsync().ConfigureAwait(false);
+            using var timeout = new CancellationTokenSource(group.Settings.FlushTimeout);
             try
             {
                 // A folder on a disk that hangs does not notice a cancellation.
@@ -108,13 +105,14 @@ internal sealed class ProcessArchive
             catch (Exception failure)
             {
                 // Whatever has failed, the process must stop. The next leader archives these entries.
-                var reason = timeout.IsCancellationRequested ? $"it took over {FlushTimeout.TotalSeconds} s" : failure.Message;
+                var reason = timeout.IsCancellationRequested ? "raft.backup.archive-flush-timeout has passed" : failure.Message;
                 group.Log.Warning("Failed to archive the last writes of {Group} before stopping: {Reason}", group.Name, reason);
             }
         }
 
         async Task FlushAsync(CancellationToken timeout)
         {
+            await stopping.CancelAsync().ConfigureAwait(false);
             await running.ConfigureAwait(false);
             await archiver.FlushAsync(timeout).ConfigureAwait(false);
         }

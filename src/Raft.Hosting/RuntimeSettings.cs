@@ -323,7 +323,7 @@ internal sealed class RuntimeSettings
 
         if (BackupUrl is not null && Backups.BackupSettings.ReadValues(Config) is { ArchiveLog: true } backup)
         {
-            Archive = new(backup.ArchiveInterval, backup.Interval, backup.Keep);
+            Archive = new(backup.ArchiveInterval, backup.Interval, backup.Keep) { FlushTimeout = backup.ArchiveFlushTimeout };
         }
 
         _ = PayloadCodec.Of(Config);

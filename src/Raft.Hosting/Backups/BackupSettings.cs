@@ -20,6 +20,9 @@ internal sealed record BackupSettings(
     [Setting(min: "100ms", max: "1h")]
     public TimeSpan ArchiveInterval { get; init; }
 
+    [Setting(min: "100ms", max: "1h")]
+    public TimeSpan ArchiveFlushTimeout { get; init; }
+
     /// <param name="config">The configuration, with this package's reference.conf as a fallback.</param>
     /// <param name="groups">The names of the process's groups.</param>
     /// <returns>The settings; null if no URL is set.</returns>

@@ -190,13 +190,14 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         var servers = _ports.Select(
             static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
         raft.ConfigureClients(static client => client with { Timeout = Store.WaitTimeout }).AddHocon($$"""
-            akka { loglevel = OFF, stdout-loglevel = OFF }
+            akka { loglevel = OFF, stdout-loglevel = OFF, coordinated-shutdown.phases.before-service-unbind.timeout = 2m }
             {{(directory == "client" ? "akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }" : null)}}
             raft {
               {{role}}
               servers = [{{string.Join(',', servers)}}]
               storage.directory = {{HoconText.Quote(_directory[directory])}}
               backup { url = {{HoconText.Quote(FolderOf?.Invoke(directory) ?? Folder)}}, archive-interval = 100ms }
+              backup.archive-flush-timeout = 1m
             }
             raft { {{Settings}} }
             raft { {{SettingsOf?.Invoke(directory)}} }

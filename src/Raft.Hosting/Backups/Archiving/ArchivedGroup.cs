@@ -39,6 +39,9 @@ internal sealed record ArchiveSettings(TimeSpan Interval, TimeSpan BaseInterval,
     /// <summary>The time for which every moment stays restorable.</summary>
     public TimeSpan Retention => TimeSpan.FromSeconds(Math.Min(Keep * BaseInterval.TotalSeconds, Century.TotalSeconds));
 
+    /// <summary>How long a graceful stop waits for the last writes to be archived.</summary>
+    public TimeSpan FlushTimeout { get; init; }
+
     /// <summary>The size beyond which a segment is closed early, in bytes.</summary>
     public int SegmentBytes { get; init; } = 8 * 1024 * 1024;
 

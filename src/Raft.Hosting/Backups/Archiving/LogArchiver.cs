@@ -71,7 +71,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
     /// <summary>
     /// After <see cref="RunAsync"/>, archives the writes that have been acknowledged so far, because the next leader may be
-    /// stopped too. It does nothing on a follower.
+    /// stopped too. It does nothing unless this archiver has been writing a timeline.
     /// </summary>
     public async Task FlushAsync(CancellationToken timeout)
     {
@@ -85,7 +85,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         while (goal is null || leading.LastIndex < goal)
         {
             var log = await ReadAsync(leading.LastIndex, group.Settings.SegmentBytes, timeout).ConfigureAwait(false);
-            if (log is not { IsLeader: true, PreviousTerm: not null } || log.Term != leading.Term)
+
+            // A leader whose followers have stopped first has stepped down, but its applied entries are still committed.
+            if (log?.PreviousTerm is null || log.Term != leading.Term)
             {
                 return;
             }
