@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Backups.Stores;
@@ -36,6 +37,9 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
 
     /// <summary>Returns a server's own settings below <c>raft</c>, by its ID; null if none has any.</summary>
     public Func<string, string>? SettingsOf { get; set; }
+
+    /// <summary>Receives the servers' warnings and errors; null if nothing is logged.</summary>
+    public ILoggerFactory? Loggers { get; set; }
 
     public static async Task WaitAsync(Func<Task<bool>> condition)
     {
@@ -184,13 +188,17 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         _directory.Dispose();
     }
 
-    private RaftRuntime StartProcess(string role, string directory) => RaftRuntime.Start(raft =>
+    private RaftRuntime StartProcess(string role, string directory) =>
+        RaftRuntime.Start(raft => Configure(raft, role, directory), loggers: Loggers);
+
+    private void Configure(RaftBuilder raft, string role, string directory)
     {
         Groups(raft);
         var servers = _ports.Select(
             static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
         raft.ConfigureClients(static client => client with { Timeout = Store.WaitTimeout }).AddHocon($$"""
-            akka { loglevel = OFF, stdout-loglevel = OFF, coordinated-shutdown.phases.before-service-unbind.timeout = 2m }
+            akka.loglevel = {{(Loggers is null ? "OFF" : "WARNING")}}
+            akka { stdout-loglevel = OFF, coordinated-shutdown.phases.before-service-unbind.timeout = 2m }
             {{(directory == "client" ? "akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }" : null)}}
             raft {
               {{role}}
@@ -202,5 +210,5 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
             raft { {{Settings}} }
             raft { {{SettingsOf?.Invoke(directory)}} }
             """);
-    });
+    }
 }
