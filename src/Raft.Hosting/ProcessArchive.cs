@@ -33,6 +33,8 @@ internal sealed class ProcessArchive
             readers.Add(new ArchivedGroupReader(group, () => CreateReplayEnvironment(definition, server?.Settings)));
             if (server is not null)
             {
+                CheckFlushTimeout(group);
+
                 // A replay that a crash has interrupted has left a copy of the state.
                 ArchiveReplay.DeleteDirectory(DirectoryOf(server.Settings));
                 var archiver = new LogArchiver(group, server.Actor);
@@ -84,6 +86,15 @@ internal sealed class ProcessArchive
             ? ConfigurationFactory.ParseString("raft.server-id = replay").WithFallback(settings.Config)
             : settings.Config,
         group);
+
+    /// <summary>A flush that outlasts its shutdown phase would lose its warning, and the leadership transfer.</summary>
+    private static void CheckFlushTimeout(ArchivedGroup group)
+    {
+        var phaseTimeout = CoordinatedShutdown.Get(group.System).Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind);
+        RaftSettings.Check(
+            group.Settings.FlushTimeout < phaseTimeout, "raft.backup.archive-flush-timeout", group.Settings.FlushTimeout,
+            $"must be below akka.coordinated-shutdown.phases.before-service-unbind.timeout ({phaseTimeout}), so raise both");
+    }
 
     private static void Start(LogArchiver archiver, ArchivedGroup group)
     {

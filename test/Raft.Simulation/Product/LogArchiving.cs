@@ -327,7 +327,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
         string[] ofBucket = ["simulated failure"];
         string[] ofRetention = ["no longer", "does not cover", "no base in a timeline"];
-        string[] ofLoss = ["no base of it", "can restore only up to", "several clusters"];
+        string[] ofLoss = ["no base of it", "can restore only up to", "several clusters", "no leader has confirmed"];
         var mayHaveExpired = Settings.BaseInterval < TimeSpan.FromMinutes(1);
         return ofBucket.Concat(mayHaveExpired ? ofRetention : []).Concat(_isRestoringLoss && target.Index is null ? ofLoss : [])
             .Any(reason => refusal.Contains(reason, StringComparison.Ordinal));

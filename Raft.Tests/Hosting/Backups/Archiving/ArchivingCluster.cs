@@ -41,6 +41,9 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     /// <summary>Receives the servers' warnings and errors; null if nothing is logged.</summary>
     public ILoggerFactory? Loggers { get; set; }
 
+    /// <summary>The timeout of the requests in the processes that start next.</summary>
+    public TimeSpan ClientTimeout { get; set; } = Store.WaitTimeout;
+
     public static async Task WaitAsync(Func<Task<bool>> condition)
     {
         using var deadline = new CancellationTokenSource(Store.WaitTimeout);
@@ -196,7 +199,8 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         Groups(raft);
         var servers = _ports.Select(
             static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
-        raft.ConfigureClients(static client => client with { Timeout = Store.WaitTimeout }).AddHocon($$"""
+        var timeout = ClientTimeout;
+        raft.ConfigureClients(client => client with { Timeout = timeout }).AddHocon($$"""
             akka.loglevel = {{(Loggers is null ? "OFF" : "WARNING")}}
             akka { stdout-loglevel = OFF, coordinated-shutdown.phases.before-service-unbind.timeout = 2m }
             {{(directory == "client" ? "akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }" : null)}}

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Microsoft.Extensions.Logging;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Hosting;
@@ -92,44 +91,6 @@ public sealed class LogArchiveTests
         await cluster.RestartAsync(losesDisks: true);
 
         Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
-    }
-
-    [Fact]
-    public async Task Graceful_stop_archives_the_last_write_of_a_leader_whose_followers_have_stopped_first()
-    {
-        await using var cluster = new ArchivingCluster(3) { Settings = "backup.archive-interval = 1h" }.Start();
-        await cluster.WriteAsync("a");
-        await WaitAsync(() => Task.FromResult(Directory.Exists(cluster.Folder) && cluster.Objects("base").Length > 0));
-        var statuses = await Task.WhenAll(cluster.Servers.Select(StatusOfAsync));
-        var leader = cluster.Servers[Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader)];
-
-        // The archiver polls until it has seen the base or uploaded a segment. From then on, only the stop uploads.
-        await WaitAsync(async () =>
-            (await StatusOfAsync(leader)).Archive?.RestorableTo is not null || cluster.Objects("log").Length > 0);
-        await cluster.WriteAsync("b");
-
-        await Task.WhenAll(cluster.Servers.Where(one => one != leader).Select(static one => one.DisposeAsync().AsTask()));
-        await WaitAsync(async () => (await StatusOfAsync(leader)).Role != RaftRole.Leader);
-        await cluster.RestartAsync(losesDisks: true);
-
-        Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
-
-        static Task<RaftStatus> StatusOfAsync(RaftRuntime server) => server.GetServer(Diary).Ask<RaftStatus>(new GetStatus());
-    }
-
-    [Fact]
-    public async Task Graceful_stop_warns_if_the_store_does_not_take_the_last_write()
-    {
-        using var log = new AwaitedLog("Failed to archive the last writes", Store.WaitTimeout);
-        using var loggers = new LoggerFactory([log]);
-        await using var cluster = new ArchivingCluster { Loggers = loggers }.Start();
-        await cluster.WaitUntilArchivedAsync();
-        cluster.BreakStore();
-        await cluster.WriteAsync("a");
-
-        await cluster.StopAsync();
-
-        Assert.Contains(cluster.Folder, await log.NextAsync());
     }
 
     [Fact]

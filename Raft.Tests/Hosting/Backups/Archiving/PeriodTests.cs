@@ -112,6 +112,18 @@ public sealed class PeriodTests : IDisposable
             Assert.Throws<BackupException>(() => PeriodSelection.Select(periods, Own, target)).Message;
     }
 
+    [Fact]
+    public void Period_reaches_an_entry_only_in_its_own_group_and_history()
+    {
+        const long RecoveredTerm = 1L << TermLimits.ElectionBits;
+        var period = PeriodOf(Own, 0, 30, 50);
+
+        Assert.True(PeriodSelection.Reaches(period, Own, new Applied(50, Term: 2, null)));
+        Assert.False(PeriodSelection.Reaches(period, Own, new Applied(51, Term: 2, null)));
+        Assert.False(PeriodSelection.Reaches(period, Other, new Applied(50, Term: 2, null)));
+        Assert.False(PeriodSelection.Reaches(period, Own, new Applied(45, RecoveredTerm, null)));
+    }
+
     public void Dispose() => _directory.Dispose();
 
     private static Task<string?> Confirmed() => Task.FromResult<string?>(null);

@@ -3,7 +3,10 @@ namespace Raft.Backups;
 /// <summary>The moment to which a log archive is replayed. By default it is the latest write that the archive has.</summary>
 public sealed record ArchiveTarget
 {
-    /// <summary>The latest write. In a running cluster, that includes every write acknowledged before the call.</summary>
+    /// <summary>
+    /// The latest write, including every write acknowledged before the call. The group's leader must confirm that, or that the
+    /// group waits for a restore. Without a leader the replay is refused; name a <see cref="Timeline"/> to replay what it has.
+    /// </summary>
     public static ArchiveTarget Latest { get; } = new();
 
     /// <summary>Selects each group's last entry whose timestamp, from its leader's clock, is not later than this.</summary>

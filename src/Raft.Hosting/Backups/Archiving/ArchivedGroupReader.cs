@@ -47,23 +47,31 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
 
     /// <summary>Returns the group's configuration; empty if no server responds, for an archive needs no cluster.</summary>
     public async Task<Configuration> FindConfigurationAsync(CancellationToken cancellationToken) =>
-        (await TryRequestAsync<ConfigurationInfo>(new GetConfiguration(), cancellationToken).ConfigureAwait(false))?.Configuration
-        ?? Configuration.Empty;
+        (await TryRequestAsync<ConfigurationInfo>(new GetConfiguration(), ResponseTimeout, cancellationToken)
+            .ConfigureAwait(false))?.Configuration ?? Configuration.Empty;
 
     /// <summary>Returns the period that a target means. A running group first archives what it has acknowledged.</summary>
-    /// <exception cref="BackupException">The target is not restorable, or is ambiguous.</exception>
+    /// <exception cref="BackupException">The target is not restorable, is ambiguous, or may not be the latest write.</exception>
     public async Task<Period> SelectAsync(ArchiveTarget target, CancellationToken cancellationToken)
     {
+        // Only the leader knows which write is the latest, so that target waits for an election as any request does.
+        var needsLeader = target == ArchiveTarget.Latest;
+        var timeout = needsLeader ? group.Client.Settings.Timeout : ResponseTimeout;
         var configuration = await FindConfigurationAsync(cancellationToken).ConfigureAwait(false);
+        if (needsLeader && !IsServing(configuration))
+        {
+            configuration = await FindLeadersConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
+        }
+
         var own = configuration.Identity;
         var ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
         var isArchived = ends.Exists(
             end => end.Timeline.Group == own && !ArchivedLog.Includes(target, end.Last with { Index = end.Last.Index + 1 }));
-        var isServing = configuration is { IsEmpty: false, IsAwaitingRestore: false };
-        long? acknowledged = null;
+        var isServing = IsServing(configuration);
+        Applied? barrier = null;
         if (isServing && !isArchived)
         {
-            acknowledged = await FlushAsync(cancellationToken).ConfigureAwait(false);
+            barrier = await FlushAsync(timeout, cancellationToken).ConfigureAwait(false);
             ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
         }
 
@@ -73,14 +81,12 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             PeriodSelection.RequireLatest(period, ends, own);
         }
 
-        var isForeign = period.Timeline.Group != own;
-        if (target == ArchiveTarget.Latest && acknowledged is { } index && (isForeign || period.Last.Index < index))
+        if (needsLeader && !configuration.IsAwaitingRestore)
         {
-            throw new BackupException(
-                $"{group.Store.Location} lacks the running group's latest writes, and ends at {period.Last}. See 'raftctl "
-                + "status', and check that all servers have this store; or choose a time or an index");
+            RequireAcknowledged(period, own, barrier);
         }
 
+        var isForeign = period.Timeline.Group != own;
         if (target is { IsForRestore: true, Timeline: null } && isServing && isForeign)
         {
             throw new BackupException(
@@ -137,6 +143,32 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         throw firstFailure!;
     }
 
+    private static bool IsServing(Configuration configuration) => configuration is { IsEmpty: false, IsAwaitingRestore: false };
+
+    /// <summary>Returns the leader's configuration; empty if none responds. Without an identity, nothing is opened.</summary>
+    private async Task<Configuration> FindLeadersConfigurationAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        (await TryRequestAsync<ConfigurationInfo>(new OpenGroup(default), timeout, cancellationToken).ConfigureAwait(false))
+        ?.Configuration ?? Configuration.Empty;
+
+    /// <summary>Refuses a period as the latest, unless it reaches an entry that the running group has just committed.</summary>
+    private void RequireAcknowledged(Period period, GroupIdentity own, Applied? barrier)
+    {
+        if (barrier is null)
+        {
+            throw new BackupException(
+                "no leader has confirmed that the archive has the latest writes, because the group does not respond or accepts "
+                + $"no writes. See 'raftctl status'. The archive ends at {period.Last}; to replay only that far, add --group "
+                + $"{group.Name} --timeline {period.Timeline.Name}");
+        }
+
+        if (!PeriodSelection.Reaches(period, own, barrier))
+        {
+            throw new BackupException(
+                $"{group.Store.Location} lacks the running group's latest writes, and ends at {period.Last}. See 'raftctl "
+                + "status', and check that all servers have this store; or choose a time or an index");
+        }
+    }
+
     private async Task<List<(Timeline Timeline, LogPosition Last)>> ListEndsAsync(
         ArchiveTarget target, CancellationToken cancellationToken)
     {
@@ -154,10 +186,11 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     }
 
     /// <summary>Appends an empty entry, and waits a while until it is archived.</summary>
-    /// <returns>Its index; null if the group has no leader.</returns>
-    private async Task<long?> FlushAsync(CancellationToken cancellationToken)
+    /// <returns>The entry; null if no leader has committed it within the timeout.</returns>
+    private async Task<Applied?> FlushAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (await TryRequestAsync<Applied>(new ApplyBarrier(), cancellationToken).ConfigureAwait(false) is not { } barrier)
+        var barrier = await TryRequestAsync<Applied>(new ApplyBarrier(), timeout, cancellationToken).ConfigureAwait(false);
+        if (barrier is null)
         {
             return null;
         }
@@ -165,7 +198,8 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         var startedAt = group.Time.GetTimestamp();
         while (group.Time.GetElapsedTime(startedAt) < group.Settings.MaxLag)
         {
-            var status = await TryRequestAsync<RaftStatus>(new GetStatus(), cancellationToken).ConfigureAwait(false);
+            var status = await TryRequestAsync<RaftStatus>(new GetStatus(), ResponseTimeout, cancellationToken)
+                .ConfigureAwait(false);
 
             // Any server may respond. A follower without an archiver knows nothing of the leader's progress.
             var isHopeless = status is null or { Role: RaftRole.Leader, Archive: null or { Lag: null } };
@@ -178,15 +212,15 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             await Task.Delay(PollInterval, group.Time, cancellationToken).ConfigureAwait(false);
         }
 
-        return barrier.Index;
+        return barrier;
     }
 
-    private async Task<T?> TryRequestAsync<T>(IRaftRequest request, CancellationToken cancellationToken)
+    private async Task<T?> TryRequestAsync<T>(IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)
         where T : class
     {
         try
         {
-            return await group.Client.RequestAsync<T>(request, ResponseTimeout, cancellationToken).ConfigureAwait(false);
+            return await group.Client.RequestAsync<T>(request, timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftRequestException)
         {

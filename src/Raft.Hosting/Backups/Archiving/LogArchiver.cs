@@ -13,6 +13,8 @@ namespace Raft.Backups.Archiving;
 /// <param name="server">This process's server of the group.</param>
 internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 {
+    private const string ServerIsDown = "the server does not respond";
+
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StoreCheckInterval = TimeSpan.FromSeconds(30);
@@ -29,6 +31,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     // Why this follower could not restore what its last leader has archived.
     private volatile string? _mismatch;
     private Leadership? _leading;
+
+    // The last term in which this server has led, whether or not it has reached the store in that term.
+    private long? _ledTerm;
     private bool _isLagKnown;
     private (string Timeline, long At, bool IsShared)? _storeCheck;
 
@@ -71,46 +76,72 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
     /// <summary>
     /// After <see cref="RunAsync"/>, archives the writes that have been acknowledged so far, because the next leader may be
-    /// stopped too. It does nothing unless this archiver has been writing a timeline.
+    /// stopped too. It does nothing unless this server is the last leader that it knows of.
     /// </summary>
+    /// <exception cref="IOException">Those writes cannot be restored from the archive. The message says why.</exception>
     public async Task FlushAsync(CancellationToken timeout)
     {
-        if (_leading is not { } leading)
+        var log = await ReadAsync(after: null, maxBytes: 0, timeout).ConfigureAwait(false);
+        if (log is null && _leading is not null)
+        {
+            throw new IOException(ServerIsDown);
+        }
+
+        // A leader whose followers have stopped first has stepped down, but its applied entries are still committed.
+        if (log is null || log.IsAwaitingRestore || !(log.IsLeader || log.Term == _ledTerm))
         {
             return;
         }
 
-        // Clients may go on writing, so only the first read sets the goal.
-        long? goal = null;
-        while (goal is null || leading.LastIndex < goal)
+        var status = _observed.Status;
+        if (status.Timeline is not null && status.LastIndex >= log.LastAcknowledged)
         {
-            var log = await ReadAsync(leading.LastIndex, group.Settings.SegmentBytes, timeout).ConfigureAwait(false);
+            return;
+        }
 
-            // A leader whose followers have stopped first has stepped down, but its applied entries are still committed.
-            if (log?.PreviousTerm is null || log.Term != leading.Term)
-            {
-                return;
-            }
+        var end = _leading?.Term == log.Term
+            ? new TimelineEnd(_leading.Folder, _leading.LastIndex, _leading.LastTimestamp)
+            : await FindContinuableAsync(log, timeout).ConfigureAwait(false);
+        if (end is null)
+        {
+            throw new IOException($"{group.Store.Location} has no timeline to continue, and a new one would need a base");
+        }
 
-            goal ??= log.LastAcknowledged;
-            if (!log.Entries.IsEmpty)
-            {
-                await WriteSegmentAsync(leading, log, timeout).ConfigureAwait(false);
-            }
-            else if (leading.LastIndex < goal)
-            {
-                await Time.DelayAsync(FlushPollInterval, timeout).ConfigureAwait(false);
-            }
+        // Clients may go on writing, so the first read sets the goal.
+        await WriteUpToAsync(end, log.LastAcknowledged, timeout).ConfigureAwait(false);
+        if ((await end.Folder.ListBasesAsync(timeout).ConfigureAwait(false)).IsEmpty)
+        {
+            throw new IOException($"the timeline {end.Folder.Timeline.Name} has no base yet");
         }
     }
 
-    private static async Task WriteSegmentAsync(Leadership leading, AppliedEntries log, CancellationToken stopping)
+    private static Task WriteSegmentAsync(TimelineFolder folder, AppliedEntries log, CancellationToken stopping)
     {
         var skips = log.Skips.RemoveAll(skip => skip.At < log.Entries[0].Index);
-        await leading.Folder.WriteAsync(new ArchiveSegment(log.PreviousTerm!.Value, log.Entries, skips), stopping)
-            .ConfigureAwait(false);
-        leading.LastIndex = log.Entries[^1].Index;
-        leading.LastTimestamp = log.Entries[^1].Timestamp;
+        return folder.WriteAsync(new ArchiveSegment(log.PreviousTerm!.Value, log.Entries, skips), stopping);
+    }
+
+    private async Task WriteUpToAsync(TimelineEnd end, long goal, CancellationToken timeout)
+    {
+        var lastIndex = end.Index;
+        while (lastIndex < goal)
+        {
+            var log = await ReadAsync(lastIndex, group.Settings.SegmentBytes, timeout).ConfigureAwait(false)
+                ?? throw new IOException(ServerIsDown);
+            if (log.PreviousTerm is null)
+            {
+                throw new IOException($"the log after index {lastIndex} was compacted before it could be archived");
+            }
+
+            if (log.Entries.IsEmpty)
+            {
+                await Time.DelayAsync(FlushPollInterval, timeout).ConfigureAwait(false);
+                continue;
+            }
+
+            await WriteSegmentAsync(end.Folder, log, timeout).ConfigureAwait(false);
+            lastIndex = log.Entries[^1].Index;
+        }
     }
 
     /// <summary>Runs one step, and returns the time from its start to that of the next.</summary>
@@ -165,6 +196,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             return await FollowAsync(log, stopping).ConfigureAwait(false);
         }
 
+        _ledTerm = log.Term;
         _mismatch = null;
         if (log.IsAwaitingRestore)
         {
@@ -301,8 +333,37 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         return PeerTimeout;
     }
 
-    /// <summary>Continues the newest timeline whose last entry is in this leader's log, or else begins one.</summary>
+    /// <summary>Continues a timeline if there is one to continue, or else begins one.</summary>
     private async Task<Leadership> TakeOverAsync(AppliedEntries log, CancellationToken stopping)
+    {
+        if (await FindContinuableAsync(log, stopping).ConfigureAwait(false) is { } continued)
+        {
+            // Checking the whole timeline takes a while, and the previous leader has found it whole.
+            var wasWhole = _observed.Status.Timeline == continued.Folder.Timeline.Name;
+            return Lead(continued, wasWhole ? _observed.Status.FromTimestamp : null);
+        }
+
+        var timeline = Timeline.Create(log.Group, log.Term, Time.GetUtcNow(), group.Client.Environment.NewId());
+        group.Log.Info("Began the timeline {Timeline} in the log archive of {Group}", timeline.Name, group.Name);
+        var begun = new TimelineFolder(group.Store, group.Name, timeline);
+        return Lead(new TimelineEnd(begun, log.LastApplied, Timestamp: 0), restorableFrom: null);
+
+        Leadership Lead(TimelineEnd end, long? restorableFrom)
+        {
+            _observed = _observed with { Status = _observed.Status with { LastIndex = end.Index } };
+            var maintenance = new TimelineMaintenance(group, end.Folder, log.Term, () => _observed.Status.LastIndex ?? 0);
+            maintenance.Start(restorableFrom);
+            return new Leadership(log.Term, end.Folder, maintenance)
+            {
+                LastIndex = end.Index,
+                LastTimestamp = end.Timestamp,
+                WrittenAt = Time.GetTimestamp(),
+            };
+        }
+    }
+
+    /// <summary>Returns the newest timeline whose last entry is in this server's log; null if there is none.</summary>
+    private async Task<TimelineEnd?> FindContinuableAsync(AppliedEntries log, CancellationToken stopping)
     {
         var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
 
@@ -315,29 +376,11 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
                 && await HasEntryAsync(last.Last, stopping).ConfigureAwait(false)
                 && await CanReadAsync(folder, last, stopping).ConfigureAwait(false))
             {
-                // Checking the whole timeline takes a while, and the previous leader has found it whole.
-                var wasWhole = _observed.Status.Timeline == folder.Timeline.Name;
-                return Lead(folder, last.Last, wasWhole ? _observed.Status.FromTimestamp : null);
+                return new TimelineEnd(folder, last.Last.Index, last.Last.Timestamp);
             }
         }
 
-        var timeline = Timeline.Create(log.Group, log.Term, Time.GetUtcNow(), group.Client.Environment.NewId());
-        group.Log.Info("Began the timeline {Timeline} in the log archive of {Group}", timeline.Name, group.Name);
-        var begun = new TimelineFolder(group.Store, group.Name, timeline);
-        return Lead(begun, new(log.LastApplied, log.Term, 0), restorableFrom: null);
-
-        Leadership Lead(TimelineFolder folder, LogPosition last, long? restorableFrom)
-        {
-            _observed = _observed with { Status = _observed.Status with { LastIndex = last.Index } };
-            var maintenance = new TimelineMaintenance(group, folder, log.Term, () => _observed.Status.LastIndex ?? 0);
-            maintenance.Start(restorableFrom);
-            return new Leadership(log.Term, folder, maintenance)
-            {
-                LastIndex = last.Index,
-                LastTimestamp = last.Timestamp,
-                WrittenAt = Time.GetTimestamp(),
-            };
-        }
+        return null;
     }
 
     /// <summary>
@@ -347,7 +390,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     private async Task<bool> HasEntryAsync(LogPosition position, CancellationToken stopping)
     {
         var log = await ReadAsync(position.Index - 1, maxBytes: 0, stopping).ConfigureAwait(false)
-            ?? throw new IOException("the server does not respond");
+            ?? throw new IOException(ServerIsDown);
         return log.Entries is [var entry, ..] && LogPosition.Of(entry) == position;
     }
 
@@ -370,7 +413,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     {
         if (!log.Entries.IsEmpty)
         {
-            await WriteSegmentAsync(leading, log, stopping).ConfigureAwait(false);
+            await WriteSegmentAsync(leading.Folder, log, stopping).ConfigureAwait(false);
+            leading.LastIndex = log.Entries[^1].Index;
+            leading.LastTimestamp = log.Entries[^1].Timestamp;
             leading.WrittenAt = readAt;
         }
         else if (leading.LastIndex < log.LastApplied)
@@ -453,6 +498,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
     /// <summary>An index that the server had applied at a timestamp, with its <see cref="AppliedEntries.Staleness"/>.</summary>
     private sealed record AppliedMark(long Index, long At, TimeSpan Staleness);
+
+    /// <summary>A timeline, with the index and the timestamp of the entry after which it continues.</summary>
+    private sealed record TimelineEnd(TimelineFolder Folder, long Index, long Timestamp);
 
     /// <summary>The timeline that this server writes in one term.</summary>
     private sealed record Leadership(long Term, TimelineFolder Folder, TimelineMaintenance Maintenance)

@@ -65,6 +65,13 @@ internal static class PeriodSelection
         }
     }
 
+    /// <summary>
+    /// Returns whether a period extends to an entry that the running group has committed. The index alone does not prove it: the
+    /// history that a forced recovery has abandoned may be longer, but its terms are lower.
+    /// </summary>
+    public static bool Reaches(Period period, GroupIdentity own, Applied entry) =>
+        period.Timeline.Group == own && period.Last.Index >= entry.Index && period.Last.Term >= entry.Term;
+
     // After a forced recovery, the abandoned servers may have gone on for a while, but the recovered history is the group's.
     private static Period Newest(IEnumerable<Period> periods) =>
         periods.MaxBy(static period => (period.Timeline.Recoveries, period.Last.Timestamp, period.Last.Index))!;
