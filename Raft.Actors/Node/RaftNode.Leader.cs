@@ -25,6 +25,7 @@ internal sealed partial class RaftNode
         _state.Leader.Set(_state.Self);
         _state.Leader.RecordTermLeader(_state.Term, _state.Self);
         _state.Safety.ClearContradiction();
+        _archive.OnElected();
         _leader = new LeaderRole(
             _state, _effects, _proposals, _leadershipTransfer, _restores, _machine, _health, _retainedSnapshots, _snapshots,
             _compaction, _observations);

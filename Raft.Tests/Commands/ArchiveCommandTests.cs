@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -44,6 +45,8 @@ public sealed class ArchiveCommandTests : IDisposable
         await RunAsync("archive", "restore", "--time", around, "--yes");
         Assert.Equal(0, await shelf.ReadAsync(new Shelf.Count(Item)));
         await RunAsync("archive", "verify");
+        var period = JsonNode.Parse(await RunAsync("archive", "list", "--json"))!["periods"]![0]!;
+        await RunAsync("archive", "verify", "--group", $"{period["group"]}", "--timeline", $"{period["timeline"]}");
         var beforeItsStart = $"{DateTime.UtcNow.AddHours(-1):O}";
         Assert.Contains("later", await RunAsync("archive", "log", "--around", beforeItsStart, "--within", "7200"));
         await RefuseAsync("does not cover", "archive", "log", "--around", beforeItsStart, "--json");

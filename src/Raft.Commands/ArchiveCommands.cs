@@ -89,11 +89,12 @@ internal sealed class ArchiveCommands(ServerOptions options)
 
     private CliCommand Verify() => new CliCommand("verify", "Replay the archive to its latest write, and discard the result")
     {
-        _groups,
+        _groups, _timeline,
     }.WithAction(async parsed =>
     {
+        var query = QueryOf(parsed, ("timeline", parsed.GetValue(_timeline)));
         var manifest = await BackupCommands.DownloadAsync(
-            options, parsed, $"/archive/export{QueryOf(parsed)}", static write => write(new ArchiveWriter(Stream.Null)));
+            options, parsed, $"/archive/export{query}", static write => write(new ArchiveWriter(Stream.Null)));
         return await BackupCommands.PrintAsync(options, parsed, manifest, "the archive can restore this");
     });
 

@@ -25,6 +25,9 @@ internal sealed record AppliedEntries(GroupIdentity Group, long Term, long BaseI
     /// <summary>Whether the server leads, and has applied everything that earlier leaders have committed.</summary>
     public bool IsLeader { get; init; }
 
+    /// <summary>Whether the server has led the term of <see cref="LastAcknowledged"/>. It may have stepped down since.</summary>
+    public bool IsLastLeader { get; init; }
+
     /// <summary>
     /// The highest index that this server may have acknowledged. It can exceed <see cref="LastApplied"/>, because the state
     /// machine responds to its clients before it reports to the node.

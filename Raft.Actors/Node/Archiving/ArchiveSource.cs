@@ -17,6 +17,7 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
 {
     private long _retainAfter;
     private long _reads;
+    private long? _ledTerm;
 
     /// <summary>
     /// The index after which the archive needs the entries; null if it needs none. Followers retain them too, because one may
@@ -26,15 +27,19 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
     public long? RetainAfter =>
         state.Settings.IsLogArchived && state.Disk.Shortage is null ? Math.Max(_retainAfter, state.Log.BaseIndex) : null;
 
+    public void OnElected() => _ledTerm = state.Term;
+
     public void OnRead(ReadAppliedEntries request, TimeSpan staleness)
     {
         _retainAfter = request.RetainAfter ?? _retainAfter;
         var log = state.Log.View;
         var isLeader = state.Role == RaftRole.Leader;
+        var lastAcknowledged = machine.StoppedReason is null ? machine.LastDispatched : machine.LastApplied;
         var applied = new AppliedEntries(state.Identity.Group, state.Term, log.BaseIndex, machine.LastApplied)
         {
             IsLeader = isLeader && log.TermAt(machine.LastApplied) == state.Term,
-            LastAcknowledged = machine.StoppedReason is null ? machine.LastDispatched : machine.LastApplied,
+            IsLastLeader = _ledTerm is not null && log.TermAt(lastAcknowledged) == _ledTerm,
+            LastAcknowledged = lastAcknowledged,
             Staleness = staleness,
             LeaderAddress = isLeader ? null : state.LeaderAddress,
             IsAwaitingRestore = state.Configuration.IsAwaitingRestore,

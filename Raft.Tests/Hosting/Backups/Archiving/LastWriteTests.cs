@@ -31,6 +31,28 @@ public sealed class LastWriteTests
         Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
     }
 
+    /// <summary>The archiver looks at its server only once per interval, so it may never see a short leadership.</summary>
+    [Fact]
+    public async Task Stop_archives_the_writes_of_a_term_that_the_archiver_has_missed()
+    {
+        await using var cluster = new ArchivingCluster(3).Start();
+        await cluster.WaitUntilArchivedAsync();
+        await cluster.WriteAsync("a");
+        await cluster.WaitUntilArchivedAsync();
+        cluster.Settings = "backup.archive-interval = 1m";
+        await cluster.RestartAsync();
+        await WaitAsync(async () => (await cluster.StatusAsync()).Archive?.LastIndex is not null);
+        var leader = await FindLeaderAsync(cluster);
+        await cluster.LeadAsync((leader + 1) % cluster.Servers.Count);
+        await cluster.LeadAsync(leader);
+        await cluster.WriteAsync("b");
+        await StopFollowersAsync(cluster, cluster.Servers[leader]);
+
+        await cluster.RestartAsync(losesDisks: true);
+
+        Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
+    }
+
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
@@ -97,6 +119,26 @@ public sealed class LastWriteTests
         Assert.Contains("a", await cluster.ReplayAsync(new ArchiveTarget { Timeline = timeline }, client));
     }
 
+    /// <summary>While that leader was paused or cut off, the others may have restored the group, and accepted writes.</summary>
+    [Fact]
+    public async Task Latest_is_refused_if_no_majority_confirms_the_leader_of_a_waiting_group()
+    {
+        await using var cluster = new ArchivingCluster(3).Start();
+        await cluster.WaitUntilArchivedAsync();
+        cluster.Settings = "heartbeat-timeout = 4s, election-timeout = 4s, leader-lease-timeout = 4s";
+        await cluster.RestartAsync(losesDisks: true);
+        await cluster.ReplayAsync(ArchiveTarget.Latest);
+        var leader = cluster.Servers[await FindLeaderAsync(cluster)];
+        cluster.ClientTimeout = TimeSpan.FromSeconds(3);
+        await using var client = cluster.StartClient();
+        await client.Archive.ListPeriodsAsync();
+        await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(StopAsync));
+
+        var refused = await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest, client));
+
+        Assert.Contains("no leader has confirmed", refused.Message);
+    }
+
     /// <summary>Archives the note "a", breaks the store, and writes "b". Returns the leader, and the store's repair.</summary>
     private static async Task<(RaftRuntime Leader, Action Repair)> WriteInOutageAsync(
         ArchivingCluster cluster, bool isElectedInOutage)
@@ -104,18 +146,23 @@ public sealed class LastWriteTests
         await cluster.WaitUntilArchivedAsync();
         await cluster.WriteAsync("a");
         await cluster.WaitUntilArchivedAsync();
-        var statuses = await Task.WhenAll(cluster.Servers.Select(StatusOfAsync));
-        var leader = Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
+        var leader = await FindLeaderAsync(cluster);
         var repair = cluster.BreakStore();
         if (isElectedInOutage)
         {
-            leader = (leader + 1) % statuses.Length;
+            leader = (leader + 1) % cluster.Servers.Count;
             await cluster.LeadAsync(leader);
         }
 
         await cluster.WriteAsync("b");
         await AwaitArchiverAsync(cluster.Servers[leader]);
         return (cluster.Servers[leader], repair);
+    }
+
+    private static async Task<int> FindLeaderAsync(ArchivingCluster cluster)
+    {
+        var statuses = await Task.WhenAll(cluster.Servers.Select(StatusOfAsync));
+        return Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
     }
 
     private static async Task StopFollowersAsync(ArchivingCluster cluster, RaftRuntime leader)

@@ -60,7 +60,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         var configuration = await FindConfigurationAsync(cancellationToken).ConfigureAwait(false);
         if (needsLeader && !IsServing(configuration))
         {
-            configuration = await FindLeadersConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
+            configuration = await FindCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
 
         var own = configuration.Identity;
@@ -145,10 +145,27 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
 
     private static bool IsServing(Configuration configuration) => configuration is { IsEmpty: false, IsAwaitingRestore: false };
 
-    /// <summary>Returns the leader's configuration; empty if none responds. Without an identity, nothing is opened.</summary>
-    private async Task<Configuration> FindLeadersConfigurationAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        (await TryRequestAsync<ConfigurationInfo>(new OpenGroup(default), timeout, cancellationToken).ConfigureAwait(false))
-        ?.Configuration ?? Configuration.Empty;
+    /// <summary>Returns a configuration with every change that was committed before the call; empty without a leader.</summary>
+    private async Task<Configuration> FindCurrentConfigurationAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        // A deposed leader may still believe that the group waits for a restore, so a majority must confirm the leader.
+        var leader = await TryRequestAsync<LeaderVerified>(new VerifyLeader(), timeout, cancellationToken).ConfigureAwait(false);
+        var startedAt = group.Time.GetTimestamp();
+        while (leader is not null && group.Time.GetElapsedTime(startedAt) < timeout)
+        {
+            // Any server may respond. Only one that has this leader's log has all committed configurations.
+            var status = await TryRequestAsync<RaftStatus>(new GetStatus(), ResponseTimeout, cancellationToken)
+                .ConfigureAwait(false);
+            if (status?.LastLogTerm >= leader.Term && status.LastLogIndex >= leader.CommitIndex)
+            {
+                return status.Configuration;
+            }
+
+            await Task.Delay(PollInterval, group.Time, cancellationToken).ConfigureAwait(false);
+        }
+
+        return Configuration.Empty;
+    }
 
     /// <summary>Refuses a period as the latest, unless it reaches an entry that the running group has just committed.</summary>
     private void RequireAcknowledged(Period period, GroupIdentity own, Applied? barrier)

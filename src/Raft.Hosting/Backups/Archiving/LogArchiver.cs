@@ -31,9 +31,6 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     // Why this follower could not restore what its last leader has archived.
     private volatile string? _mismatch;
     private Leadership? _leading;
-
-    // The last term in which this server has led, whether or not it has reached the store in that term.
-    private long? _ledTerm;
     private bool _isLagKnown;
     private (string Timeline, long At, bool IsShared)? _storeCheck;
 
@@ -88,7 +85,7 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
 
         // A leader whose followers have stopped first has stepped down, but its applied entries are still committed.
-        if (log is null || log.IsAwaitingRestore || !(log.IsLeader || log.Term == _ledTerm))
+        if (log is null || log.IsAwaitingRestore || !log.IsLastLeader)
         {
             return;
         }
@@ -196,7 +193,6 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             return await FollowAsync(log, stopping).ConfigureAwait(false);
         }
 
-        _ledTerm = log.Term;
         _mismatch = null;
         if (log.IsAwaitingRestore)
         {
