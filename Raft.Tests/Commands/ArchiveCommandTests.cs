@@ -47,6 +47,8 @@ public sealed class ArchiveCommandTests : IDisposable
         await RunAsync("archive", "verify");
         var period = JsonNode.Parse(await RunAsync("archive", "list", "--json"))!["periods"]![0]!;
         await RunAsync("archive", "verify", "--group", $"{period["group"]}", "--timeline", $"{period["timeline"]}");
+        await RunAsync("archive", "verify", "--index", $"{mistake}");
+        await RefuseAsync("does not cover", "archive", "verify", "--time", "2020-01-01T00:00Z");
         var beforeItsStart = $"{DateTime.UtcNow.AddHours(-1):O}";
         Assert.Contains("later", await RunAsync("archive", "log", "--around", beforeItsStart, "--within", "7200"));
         await RefuseAsync("does not cover", "archive", "log", "--around", beforeItsStart, "--json");

@@ -87,16 +87,17 @@ internal sealed class ArchiveCommands(ServerOptions options)
             return await BackupCommands.PrintAsync(options, parsed, manifest, heading);
         });
 
-    private CliCommand Verify() => new CliCommand("verify", "Replay the archive to its latest write, and discard the result")
+    private CliCommand Verify()
     {
-        _groups, _timeline,
-    }.WithAction(async parsed =>
-    {
-        var query = QueryOf(parsed, ("timeline", parsed.GetValue(_timeline)));
-        var manifest = await BackupCommands.DownloadAsync(
-            options, parsed, $"/archive/export{query}", static write => write(new ArchiveWriter(Stream.Null)));
-        return await BackupCommands.PrintAsync(options, parsed, manifest, "the archive can restore this");
-    });
+        var verify = new CliCommand("verify", "Replay the archive, by default to its latest write, and discard the result");
+        return WithTarget(verify).WithAction(async parsed =>
+        {
+            var path = ExportPath(parsed, requiresTarget: false);
+            var manifest = await BackupCommands.DownloadAsync(
+                options, parsed, path, static write => write(new ArchiveWriter(Stream.Null)));
+            return await BackupCommands.PrintAsync(options, parsed, manifest, "the archive can restore this");
+        });
+    }
 
     private CliCommand Restore()
     {
@@ -150,12 +151,13 @@ internal sealed class ArchiveCommands(ServerOptions options)
         return command;
     }
 
-    private string ExportPath(ParseResult parsed, bool isForRestore = false)
+    private string ExportPath(ParseResult parsed, bool isForRestore = false, bool requiresTarget = true)
     {
         var time = ParseTime(_time.Name, parsed.GetValue(_time));
         var index = parsed.GetValue(_index);
         bool[] targets = [parsed.GetValue(_latest), time is not null, index is not null];
-        if (targets.Count(static isGiven => isGiven) != 1)
+        var count = targets.Count(static isGiven => isGiven);
+        if (count > 1 || (count == 0 && requiresTarget))
         {
             throw new UsageException("give exactly one of --latest, --time and --index");
         }

@@ -88,6 +88,22 @@ public sealed class LastWriteTests
         Assert.Contains("base", await log.NextAsync());
     }
 
+    /// <summary>Uploads succeed after a share is unmounted or a bucket is emptied, but no base precedes them.</summary>
+    [Fact]
+    public async Task Stop_warns_if_the_store_has_just_lost_the_base()
+    {
+        using var log = new AwaitedLog(StopWarning, Store.WaitTimeout);
+        using var loggers = new LoggerFactory([log]);
+        await using var cluster = new ArchivingCluster { Loggers = loggers }.Start();
+        await cluster.WriteAsync("a");
+        await cluster.WaitUntilArchivedAsync();
+        Array.ForEach(cluster.Objects("base"), File.Delete);
+
+        await cluster.StopAsync();
+
+        Assert.Contains("has no base", await log.NextAsync());
+    }
+
     [Fact]
     public async Task Flush_timeout_that_would_use_up_the_shutdown_phase_is_refused()
     {

@@ -91,8 +91,10 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         }
 
         var status = _observed.Status;
-        if (status.Timeline is not null && status.LastIndex >= log.LastAcknowledged)
+        if (status.Timeline is { } name && status.LastIndex >= log.LastAcknowledged && Timeline.TryParse(name) is { } timeline)
         {
+            // A store that was emptied, or a share that was unmounted, still accepts segments.
+            await RequireBaseAsync(new TimelineFolder(group.Store, group.Name, timeline), timeout).ConfigureAwait(false);
             return;
         }
 
@@ -106,9 +108,14 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
 
         // Clients may go on writing, so the first read sets the goal.
         await WriteUpToAsync(end, log.LastAcknowledged, timeout).ConfigureAwait(false);
-        if ((await end.Folder.ListBasesAsync(timeout).ConfigureAwait(false)).IsEmpty)
+        await RequireBaseAsync(end.Folder, timeout).ConfigureAwait(false);
+    }
+
+    private static async Task RequireBaseAsync(TimelineFolder folder, CancellationToken timeout)
+    {
+        if ((await folder.ListBasesAsync(timeout).ConfigureAwait(false)).IsEmpty)
         {
-            throw new IOException($"the timeline {end.Folder.Timeline.Name} has no base yet");
+            throw new IOException($"the timeline {folder.Timeline.Name} has no base");
         }
     }
 
