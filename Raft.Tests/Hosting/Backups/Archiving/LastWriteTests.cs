@@ -171,7 +171,6 @@ public sealed class LastWriteTests
         }
 
         await cluster.WriteAsync("b");
-        await AwaitArchiverAsync(cluster.Servers[leader]);
         return (cluster.Servers[leader], repair);
     }
 
@@ -185,14 +184,6 @@ public sealed class LastWriteTests
     {
         await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(StopAsync));
         await WaitAsync(async () => (await StatusOfAsync(leader)).Role != RaftRole.Leader);
-        await AwaitArchiverAsync(leader);
-    }
-
-    /// <summary>Lets an outage last beyond a follower's poll, so that the server's archiver sees its current role.</summary>
-    private static async Task AwaitArchiverAsync(RaftRuntime server)
-    {
-        var later = (await StatusOfAsync(server)).Archive!.Lag + TimeSpan.FromSeconds(1.5);
-        await WaitAsync(async () => (await StatusOfAsync(server)).Archive!.Lag > later);
     }
 
     private static Task<RaftStatus> StatusOfAsync(RaftRuntime server) => server.GetServer(Diary).Ask<RaftStatus>(new GetStatus());
