@@ -2,7 +2,7 @@ using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;
 
-/// <summary>Tests how the test groups run outbox handlers, and skip idle time.</summary>
+/// <summary>Tests how a test group runs outbox handlers, and skips idle time.</summary>
 public sealed class TestGroupEffectTests
 {
     private static readonly TimeSpan Month = TimeSpan.FromDays(30);
@@ -107,26 +107,6 @@ public sealed class TestGroupEffectTests
         var notes = group.Read(new GetNotes());
         Assert.Equal(7, notes.Length);
         Assert.All(notes, (note, day) => Assert.Equal(midnight.AddDays(day).AddHours(3), note, Tolerance));
-    }
-
-    [Fact]
-    [Trait("Category", "Long")]
-    public void Partitioned_group_runs_handlers_and_skips_idle_time()
-    {
-        var handlers = new OutboxHandlers().Add<Letter>(
-            static (letter, _) => letter.Attempt == 1 ? throw new IOException("no connection") : Task.CompletedTask);
-        var group = new RaftTestPartitionedGroup(3, 2, static () => new Diary()) { Outbox = handlers };
-        group.Apply("ann", new Post("ann"));
-        var due = group.Apply("ann", new Remind(IsWallClock: true));
-        var end = group.UtcNow + (2 * Month);
-
-        group.Advance(2 * Month);
-        group.Apply("ann", new Note());
-
-        var notes = group.Read("ann", new GetNotes());
-        Assert.InRange(notes[0], due, due.AddSeconds(1));
-        Assert.Equal(end, notes[1], Tolerance);
-        Assert.Equal(2, Assert.Single(group.GetDelivered<Letter>()).Attempt);
     }
 
     public sealed record Letter(string To);

@@ -42,7 +42,6 @@ public sealed class TypedKitTests : IDisposable
     {
         Assert.Contains(WrongIndex, FailureOf(() => new RaftSimulation(Create).Run(1, AnyDraw)));
         Assert.Contains(WrongIndex, FailureOf(() => new RaftTestGroup(1, Create).Apply(new Draw(1))));
-        Assert.Contains(WrongIndex, FailureOf(() => new RaftTestPartitionedGroup(1, 1, Create).Apply("ann", new Draw(1))));
 
         static Raffle Create() => new(hasRandomIndex: true);
     }

@@ -88,7 +88,7 @@ public sealed class RaftTestGroup
         var serial = new SerialExecution(failure => _violation ??= failure.ToMessage(factory()));
         _group = new SimulatedGroup(_world, plan, _ => serial.Attach(factory()));
         _idle = new IdleTime(
-            _runner, () => [_group.HasConverged ? _group.Leader : null],
+            _runner, () => _group.HasConverged ? _group.Leader : null,
             request => _group.Ask(_group.Leader!, request, static _ => { }));
     }
 

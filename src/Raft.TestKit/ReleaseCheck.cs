@@ -142,14 +142,14 @@ public sealed class ReleaseCheck(string file)
     /// Checks this release of a <see cref="TypedStateMachine{TState}"/> against a backup, as a new server checks its data: the
     /// declared types, and every key, row, migration, index value, timer and outbox message (docs/guide/releases.md).
     /// </summary>
-    /// <param name="group">The name of the group in the archive, which is this check's file. It may be partitioned.</param>
+    /// <param name="group">The name of the group in the archive, which is this check's file.</param>
     /// <param name="factory">Creates an empty state machine.</param>
     /// <param name="messageTypes">The types of the outbox messages, as their handlers declare them; by default none.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
     /// <exception cref="StateMachineCheckException">The release would be refused. The message names the findings.</exception>
     /// <exception cref="InvalidDataException">The archive is damaged, or has no typed state machine of that name.</exception>
     /// <exception cref="FileNotFoundException">The archive does not exist.</exception>
-    /// <remarks>It holds the group's rows in memory, or those of one slot at a time. It does not know your quota.</remarks>
+    /// <remarks>It holds the group's rows in memory. It does not know your quota.</remarks>
     public async Task ReadBackupAsync(
         string group, Func<TypedStateMachine> factory, IEnumerable<Type>? messageTypes = null,
         CancellationToken cancellationToken = default)

@@ -9,9 +9,9 @@ namespace Raft.TestKit.Groups;
 /// monotonic clocks do not, because every election timeout would expire.
 /// </summary>
 /// <param name="runner">Runs the group.</param>
-/// <param name="findLeaders">Returns the leader of each Raft group with data, or null for one that has not settled.</param>
-/// <param name="tell">Sends a request to each of those leaders.</param>
-internal sealed class IdleTime(TestRunner runner, Func<IEnumerable<SimulatedServer?>> findLeaders, Action<IRaftRequest> tell)
+/// <param name="findLeader">Returns the leader, or null if the group has not settled.</param>
+/// <param name="tell">Sends a request to that leader.</param>
+internal sealed class IdleTime(TestRunner runner, Func<SimulatedServer?> findLeader, Action<IRaftRequest> tell)
 {
     // A round of heartbeats, and the tick in which the leader compares the clocks.
     private static readonly TimeSpan CatchUpTime = TimeSpan.FromMilliseconds(300);
@@ -38,7 +38,7 @@ internal sealed class IdleTime(TestRunner runner, Func<IEnumerable<SimulatedServ
         var end = World.TotalElapsed + time;
         while (end - World.TotalElapsed is { Ticks: > 0 } remaining)
         {
-            var idle = Math.Min((remaining - CatchUpTime).TotalMilliseconds, findLeaders().Min(MeasureIdleMilliseconds));
+            var idle = Math.Min((remaining - CatchUpTime).TotalMilliseconds, MeasureIdleMilliseconds(findLeader()));
             IsCatchingUp = idle >= CatchUpTime.TotalMilliseconds && World.Elapsed - _disturbedAt >= SettleTime;
             if (IsCatchingUp)
             {
