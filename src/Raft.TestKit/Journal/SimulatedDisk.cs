@@ -92,9 +92,6 @@ internal sealed class SimulatedDisk
     /// <summary>Returns the entries committed up to an index, which a snapshot at that index represents.</summary>
     public required Func<long, IEnumerable<EntryIdentity>> CommittedUpTo { get; init; }
 
-    /// <summary>The identity of the partition map that the replica belongs to; null if the disk holds no partition.</summary>
-    public string? Map { get; set; }
-
     public long HighestSequenceNr { get; private set; }
 
     public long Writes { get; private set; }

@@ -35,13 +35,7 @@ internal sealed partial record Mutation
             "Findings == 0 && CheckedTerm == term", "CheckedTerm == term"),
         ForTyped("release: a migration begins before the check", "Protocol/ReleaseFitness.cs",
             "Findings == 0 && CheckedTerm == term", "Findings == 0"),
-        ForTyped("release: each partition migrates on its own", "Node/Leader/Proposals/CommandVersionGate.cs",
-            "machine.Profile.Layer?.ApprovedVersion ?? int.MaxValue", "int.MaxValue", "partitioned"),
         ForTyped("release: a property may change its type", "Serialization/Schemas/SchemaComparison.cs",
             "comparison.Enqueue(string.Empty, declared, stored);", string.Empty),
-        ForTyped("release: other partitions' schemas are ignored", "Typed/Serving/DataChecker.cs",
-            " ?? current.MapConflict;", ";", "partitioned"),
-        ForTyped("release: a refused one stores its schema in an empty slot", "Typed/Transactions/CommandRun.cs",
-            "RefuseSchemaOfConflictingRelease(evaluation.Writes);", string.Empty, "partitioned"),
     ];
 }

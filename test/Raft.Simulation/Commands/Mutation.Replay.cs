@@ -10,7 +10,7 @@ internal sealed partial record Mutation
     [
         ForProduct("replay: a different hash is accepted", "StateMachine/Verifying/ReplayHashes.cs",
             "if (actual == expected.Hash)", "if (actual.Format == expected.Hash.Format)")
-            with { Needs = "sharded,unversioned release" },
+            with { Needs = "ledger,unversioned release" },
         ForProduct("replay: the hashes in the log are ignored", ReplayCheck, "IsAhead(agreed) ? agreed : null", "null")
             with { Needs = "ledger,unversioned release" },
         ForProduct("replay: a graceful stop records no hash", "Node/RaftNode.Stopping.cs", "RecordStopIfNeeded(wouldReplay);", "")

@@ -20,7 +20,7 @@ internal sealed partial record Mutation
         ForTyped("follow: the changes between pages are skipped", "Typed/Client/TableLoader.cs",
             "if (next > last)", "if (next > 0)"),
         ForTyped("follow: the last change before a page is skipped", "Typed/Client/TableLoader.cs",
-            "change.Index <= last", "change.Index < last", "plain"),
+            "change.Index <= last", "change.Index < last"),
         ForTyped("regression: a watch gets the rows of a transaction that met damage",
             "Typed/Transactions/TypedStateMachine.Replica.cs", "_feed?.Begin();", string.Empty, "damaged row"),
         ForTyped("import: the condition is ignored", "Typed/Transactions/RowImport.cs",

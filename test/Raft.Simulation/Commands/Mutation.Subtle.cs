@@ -68,7 +68,7 @@ internal sealed partial record Mutation
     ];
 
     private static Mutation ForWideWorkload(string name, string file, string original, string replacement) =>
-        ForTyped(name, file, original, replacement, needs: "wide,plain");
+        ForTyped(name, file, original, replacement, needs: "wide");
 
     private static Mutation ForWitnesses(string name, string file, string original, string replacement) =>
         ForProduct($"backup witness: {name}", file, original, replacement) with { Needs = "ledger" };

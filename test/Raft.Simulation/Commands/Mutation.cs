@@ -395,34 +395,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "_now < 0"),
         ForLocks("locks: tokens decrease after an import", "StateMachine/Coordinator.cs",
             "Math.Max(_lastToken + 1, revision)", "revision % 1_000_000"),
-        ForPartitions("partitions: the map changes before the data is copied", "Serving/MoverActor.cs",
-            "Copy(move, 0, length: 0);",
-            "Change(new DecideMove(move.Id, true), Then(Continue));") with { Needs = "sharded,split,merge" },
-        ForPartitions(
-            "partitions: a move commits after a failed copy", "Serving/MoverActor.cs", "Commits: false", "Commits: true")
-            with { Needs = "sharded,split,merge,divergence" },
-        ForPartitions("partitions: a command routed by a stale map is not rejected", "StateMachine/PartitionMachine.cs",
-            "if (!Serves(number))", "if (number < 0)") with { Needs = "sharded,split,merge" },
-        ForPartitions("partitions: a frozen slot is read", "StateMachine/PartitionMachine.cs",
-            "return Serves(slot)", "return _slots[slot] is not null") with { Needs = "sharded,split,merge" },
-        ForPartitions("partitions: an id is used twice", "StateMachine/MapRules.cs",
-            "id = map.LastId + 1;", "id = (map.Partitions.LastOrDefault()?.Id ?? 0) + 1;")
-            with { Needs = "sharded,split,merge" },
-        ForPartitions(
-            "partitions: a stale freeze takes effect", "StateMachine/PartitionMachine.Moves.cs",
-            "freeze.Move > _lastConcludedMove && ", "") with { Needs = "sharded,split,merge" },
-        ForPartitions(
-            "partitions: a stale move decision takes effect", "StateMachine/MapRules.cs", " && move.Id == decide.Move", "")
-            with { Needs = "sharded,split,merge,pause" },
-        ForPartitions("partitions: a cancellation commits an undecided move", "StateMachine/MapRules.cs",
-            "move.IsCommitted ?? false", "move.IsCommitted ?? true") with { Needs = "sharded,split,merge,cancel" },
-        ForPartitions("partitions: a cancellation aborts a committed move", "StateMachine/MapRules.cs",
-            "move.IsCommitted ?? false", "false") with { Needs = "sharded,split,merge,cancel" },
-        ForPartitions("partitions: a cancellation leaves the source frozen", "StateMachine/MapRules.cs",
-            "move.From, decided)", "move.From, null)") with { Needs = "sharded,split,merge,cancel" },
-        ForPartitions("partitions: a slot's index decreases", "StateMachine/PartitionMachine.cs",
-            "Math.Max(slot.LastIndex + 1, command.Index + slot.IndexOffset)", "command.Index")
-            with { Needs = "sharded,split,merge" },
         ForProduct("liveness: only a long request detects a dead leader", "Client/RaftClientActor.Probes.cs",
             "        _probes.Remove(probe.Address);\n",
             "        _probes.Remove(probe.Address);\n"
@@ -436,8 +408,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             with { Needs = "ledger" },
         new("order: an abandoned command is applied late", "StateMachine/Sessions/SessionTable.cs",
             "request.Sequence < highest", "request.Sequence < 0"),
-        ForPartitions("order: a moving slot's commands are retried independently", "Client/RoutedCall.cs",
-            "IsIdempotent: false }", "IsIdempotent: false } && Slot < 0") with { Needs = "sharded" },
         ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
             "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n")
             with { Needs = "ledger" },
@@ -478,9 +448,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("integrity: state damage is blamed on the command", "StateMachine/StateMachineActor.cs",
             "fault.Cause is StateDamagedException damage", "fault.Index < 0 && fault.Cause is StateDamagedException damage")
             with { Needs = "durable,damage" },
-        ForPartitions("recovery: a move commits a diverged leader's copy", "Serving/MoverActor.cs",
-            "verdict is CopyVerdict.Confirmed or", "verdict is CopyVerdict.Confirmed or CopyVerdict.Outvoted or")
-            with { Needs = "sharded,split,merge,divergence" },
         ForHosting("recovery: a backup ignores the replicas' verdict", "Backups/StateExport.cs",
             "confirmation.Judge(confirmation.HashOf(exporter))", "CopyVerdict.Confirmed")
             with { Needs = "ledger,backup,divergence" },
@@ -490,8 +457,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "Scrubs: true", "Scrubs: false") with { Needs = "entities,damage,verify" },
         ForProduct("recovery: verify waits for a server that is down", "Client/RaftClientActor.Probes.cs",
             "return mayResend && _probes", "return false && _probes") with { Needs = "ledger" },
-        ForPartitions("recovery: a replica without its journal counts toward a majority", "Planning/LostPartition.cs",
-            "status.ServerId, status.Journal", "status.ServerId") with { Needs = "sharded,recover" },
         ForProduct("recovery: another state machine's archive is restored", "StateMachine/Loading/RestorePreparation.cs",
             "name != state.StateMachineName", "name.Length < 0")
             with { Needs = "ledger,wrong restore" },
@@ -502,23 +467,16 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             with { Needs = "locks,recover" },
         ForProduct("recovery: a new group's revisions start at 1", "StateMachine/Applying/EntryApplier.cs",
             "entry.Timestamp > 0", "entry.Timestamp < 0")
-            with { Needs = "typed,plain,new group" },
-        ForPartitions("recovery: a new slot's revisions start at 1", "StateMachine/PartitionMachine.cs",
-            "0, command.Timestamp,", "0, 0,") with { Needs = "dictionary,new group" },
+            with { Needs = "typed,new group" },
         ForHosting(
             "recovery: lock owners outlive a rewind", "Locks/StateMachine/Coordinator.cs", "State = State.RevokeOwners();", "")
             with { Needs = "locks,recover" },
         ForProduct("recovery: a projection resumes from a lost offset", "Rules/QueryRules.cs",
             "Gaps.Find(read.After)", "Gaps.Find(0)")
             with { Project = "src/Raft.Persistence", Needs = "entities,recover" },
-        ForPartitions("recovery: a restored slot's timers are late", "StateMachine/PartitionMachine.Backup.cs",
-            "Math.Max(slot.TimeOffset, backupOffset)", "slot.TimeOffset") with { Needs = "sharded,backup,reset" },
         ForProduct("recovery: a restored group's timers are late", "StateMachine/Applying/EntryApplier.cs",
             "SkipTo(backupTime)", "SkipTo(0 * backupTime)")
             with { Needs = "ledger,backup,new cluster" },
-        ForPartitions("recovery: a rolled-back map keeps giving orders", "StateMachine/MapMachine.cs",
-            "MapRules.Forget(Map, epoch.Timestamp)", "Map with { Generation = epoch.Timestamp, LastId = Map.LastId + 100 }")
-            with { Needs = "sharded,recover map" },
         new("writes admitted into the disk reserve", "Node/Leader/Proposals/ProposalValidator.cs",
             "return GetDiskRejection(proposal);", "return GetDiskRejection(proposal) as InvalidRequest;"),
         new("follower does not report its low disk", "Node/Follower/HeartbeatHandler.cs",
@@ -539,9 +497,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. LowLevel,
         .. Archiving,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
-            "        replica.Changes?.Restored(Revision);\n", string.Empty, "plain"),
-        ForPartitions("typed watch: a slot's feed misses a move", "StateMachine/SlotFeeds.cs", "feed.Restored(revision);", "")
-            with { Needs = "typed" },
+            "        replica.Changes?.Restored(Revision);\n", string.Empty),
         ForProduct("deployment: a removed server that still runs is added again", "Servers/Discovery/DiscoveryPlanner.cs",
             "policy.Readmits && server.IsNewcomer && ", "policy.Readmits && ") with { Needs = "discovery,remove" },
         ForProduct("deployment: survivors are ranked by index before term", "Servers/Health/GroupHealth.cs",
@@ -580,9 +536,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "state is not (MemberState.Empty or MemberState.Unreachable)", "state < MemberState.Lagging"),
         ForProduct("deployment: contact does not end a suspicion", "Node/State/LeaderTracker.cs",
             "        IsSuspected = false;\n", string.Empty),
-        ForPartitions("deployment: a merge's lost source cannot be recovered", "Model/PartitionMap.cs",
-            "partition.IsBootstrapped && !IsUnused(partition.Id);",
-            "partition.IsBootstrapped && (IsRebuilding || Owners.Contains(partition.Id));") with { Needs = "sharded,recover" },
         ForProduct("availability: a follower counts what it has stored as applied", "Node/Follower/HeartbeatHandler.cs",
             "health.StateMachine.CompareWith(heartbeat.LeaderApplied);",
             "machine.Lag.Compare(state.Log.LastIndex, heartbeat.LeaderApplied);"),
@@ -605,9 +558,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
 
     private static Mutation ForStorage(string name, string file, string original, string replacement) =>
         new($"storage: {name}", file, original, replacement) { Kind = SimulationKind.Storage };
-
-    private static Mutation ForPartitions(string name, string file, string original, string replacement) =>
-        ForProduct(name, file, original, replacement) with { Project = "src/Raft.Partitions" };
 
     private static Mutation ForHosting(string name, string file, string original, string replacement) =>
         ForProduct(name, file, original, replacement) with { Project = "src/Raft.Hosting" };

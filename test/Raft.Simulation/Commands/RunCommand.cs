@@ -70,7 +70,7 @@ internal static class RunCommand
     }
 
     private static bool HasDrawn(ulong seed, SimulationOptions options, string[] names) => !names
-        .Except(ClusterPlan.Draw(seed).Features.Select(static feature => feature.Name))
+        .Except(ClusterPlan.Draw(seed).Features)
         .Except(ClusterPlan.Draw(seed).Options)
         .Except(Step.DrawSchedule(seed, options.Duration).Faults.Select(static step => step.Kind))
         .Any();

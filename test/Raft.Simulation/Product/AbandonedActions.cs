@@ -7,18 +7,17 @@ namespace Raft.Simulation.Product;
 internal static class AbandonedActions
 {
     private static readonly ImmutableArray<string> FollowUps =
-        ["backup", "verify", "erase", "transfer", "split", "merge", "scale", "restore", "wrong restore", "demote"];
+        ["backup", "verify", "erase", "transfer", "idle", "idle", "scale", "restore", "wrong restore", "demote"];
 
     public static async Task RunAsync(StepRun run)
     {
         var service = run.Pick(run.Cluster.Services)!;
         (string Name, bool IsPossible, Func<StepRun, Service, Task> AbandonAsync)[] actions =
         [
-            ("restore", service is { IsRewinding: false, Backup: not null } and not EntityService, AbandonRestoreAsync),
-            ("backup", service.Backup is not null, AbandonBackupAsync),
-            ("split", service is { IsPartitioned: true, IsDurable: false, DataGroups: not [] }, AbandonMoveAsync),
-            ("verify", service is LedgerService { DataGroups: not [] }, AbandonRepairAsync),
-            ("scale", !service.IsPartitioned && run.Cluster.Plan.Discovery is null, AbandonJoinAsync),
+            ("restore", service is { IsRewinding: false } and not EntityService, AbandonRestoreAsync),
+            ("backup", true, AbandonBackupAsync),
+            ("verify", service is LedgerService, AbandonRepairAsync),
+            ("scale", run.Cluster.Plan.Discovery is null, AbandonJoinAsync),
             ("transfer", true, AbandonTransferAsync),
         ];
         var action = run.Pick(actions.Where(static one => one.IsPossible));
@@ -26,7 +25,8 @@ internal static class AbandonedActions
         run.Cluster.Coverage.Add($"abandoned {action.Name}");
         await action.AbandonAsync(run, service);
 
-        var next = run.Pick(Step.Kinds.Where(kind => FollowUps.Contains(kind.Name) && kind.Name != action.Name))!;
+        var followUp = run.Pick(FollowUps.Remove(action.Name));
+        var next = Step.Kinds.Append(RetiredDraws.Idle).Single(kind => kind.Name == followUp);
         run.Cluster.Spawn(new StepRun(run.Cluster, new Step(next, run.Random.NextBits())).RunAsync);
     }
 
@@ -43,14 +43,14 @@ internal static class AbandonedActions
             whole.WriteTo(stream);
             stream.Position = 0;
             var options = new RestoreOptions { RetryTimeout = RetryTimeout };
-            var restore = new BackupClient([service.Backup!]).RestoreAsync(manifest, () => stream, options, default);
+            var restore = new BackupClient([service.Backup]).RestoreAsync(manifest, () => stream, options, default);
             await stream.AwaitEndAsync(run.Cluster, restore);
             await run.WaitAsync();
         }
 
         if (run.Random.Chance(0.5) && await TryBackUpAsync(service) is { } second)
         {
-            var rewind = BeginRewind(service, service.Keys, key => second.Lists[key]);
+            var rewind = BeginRewind(service, key => second.Lists[key]);
             await RepeatRestoreAsync(service, second, new RestoreOptions());
             await EndRestoreAsync(service, rewind, second);
         }
@@ -61,7 +61,7 @@ internal static class AbandonedActions
     private static async Task AbandonBackupAsync(StepRun run, Service service)
     {
         // A small state is read completely before the first write to the archive, so this tool dies before it reads.
-        if (service is { IsPartitioned: false } and not EntityService)
+        if (service is not EntityService)
         {
             var killed = new BackupRun(new ArchiveWriter(Stream.Null), new BackupOptions(), groups: 1, run.Cluster.Time, default);
             await run.Cluster.TryAsync(StateExport.OpenAsync(run.Cluster.World.System, service.Admin, default, 0, killed));
@@ -69,28 +69,19 @@ internal static class AbandonedActions
         }
 
         using var stream = new BreakingStream(run.Random.Next(run.Random.Pick(200, 2000)), hangs: run.Random.Chance(0.5));
-        var backup = new BackupClient([service.Backup!]).WriteAsync(stream, new BackupOptions { RetryTimeout = RetryTimeout });
+        var backup = new BackupClient([service.Backup]).WriteAsync(stream, new BackupOptions { RetryTimeout = RetryTimeout });
         await stream.AwaitEndAsync(run.Cluster, backup);
-    }
-
-    private static async Task AbandonMoveAsync(StepRun run, Service service)
-    {
-        var client = service.Partitions!;
-        var from = run.Pick(service.DataGroups)!;
-        var into = run.Pick(service.DataGroups.Except([from]));
-        await run.Cluster.TryAsync(into is null ? client.SplitAsync(from.Id) : client.MergeAsync(from.Id, into.Id));
-        await run.AwaitMoveAsync();
-        await run.Cluster.TryAsync(client.CancelReshapingAsync());
     }
 
     /// <summary>Restarts a server whose state a check has just set aside.</summary>
     private static async Task AbandonRepairAsync(StepRun run, Service service)
     {
         var cluster = run.Cluster;
-        var group = run.Pick(service.DataGroups)!;
+        var group = service.Group;
+        RetiredDraws.Skip(run.Random);
         var divergence = Step.Kinds.Single(static kind => kind.Name == "divergence");
         await new StepRun(cluster, new Step(divergence, run.Random.NextBits())).RunAsync();
-        if (!service.DataGroups.Contains(group))
+        if (service.Group != group)
         {
             return;
         }
@@ -133,20 +124,20 @@ internal static class AbandonedActions
 
         if (IsJoining())
         {
-            var request = new RemoveServer(spare) { PreviousIndex = service.Root.Leader!.Node!.Value.ConfigurationIndex };
+            var request = new RemoveServer(spare) { PreviousIndex = service.Group.Leader!.Node!.Value.ConfigurationIndex };
             service.ProcessOf(spare).Kill();
             await cluster.PauseAsync();
             var removal = service.Admin.RequestAsync<IRaftReply>(request);
             if (!await cluster.TryAsync(removal)
                 && removal.Exception!.Message.Contains($"{spare} is being promoted", StringComparison.Ordinal))
             {
-                cluster.Report($"an abandoned promotion blocks the removal of its server; {service.Root}");
+                cluster.Report($"an abandoned promotion blocks the removal of its server; {service.Group}");
             }
 
             service.ProcessOf(spare).StartProcess();
         }
 
-        bool IsJoining() => service.Root.Leader?.Node?.Configuration.Find(spare) is { Suffrage: Suffrage.Nonvoter };
+        bool IsJoining() => service.Group.Leader?.Node?.Configuration.Find(spare) is { Suffrage: Suffrage.Nonvoter };
     }
 
     /// <summary>Cuts the target of a leadership transfer off, and does not wait for the result.</summary>

@@ -16,7 +16,7 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
 
     public bool IsConfirmed { get; private set; } = true;
 
-    /// <summary>The index of the last group's first part.</summary>
+    /// <summary>The index of the last group's state.</summary>
     public long Index { get; private set; }
 
     /// <summary>Reads the backup that a replay of one service's log archive has written, without judging it.</summary>
@@ -37,7 +37,7 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
         var start = cluster.Now;
         using var stream = new MemoryStream();
         var options = new BackupOptions { AllowsStale = allowsStale, RetryTimeout = TimeSpan.FromSeconds(10) };
-        var manifest = await new BackupClient(services.Select(static service => service.Backup!)).WriteAsync(stream, options);
+        var manifest = await new BackupClient(services.Select(static service => service.Backup)).WriteAsync(stream, options);
         var archive = new Archive(stream.ToArray(), services);
         stream.Position = 0;
         var reader = new ArchiveReader(stream);
@@ -67,16 +67,12 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
 
     private async Task ReadAsync(ArchiveReader reader, Service service, BackupGroup group, TimeSpan start)
     {
-        var keysByPart = service.Keys.GroupBy(
-            key => group.Parts.Where(part => !(part.Slot > Service.SlotOf(key))).MaxBy(static part => part.Slot ?? 0)!);
-        foreach (var keys in keysByPart.OrderBy(static keys => keys.Key.Number))
+        var part = group.Parts[0];
+        var blocks = await reader.BlocksOfAsync(part, default).Select(static block => block.ToArray()).ToListAsync();
+        foreach (var key in service.Keys)
         {
-            var blocks = await reader.BlocksOfAsync(keys.Key, default).Select(static block => block.ToArray()).ToListAsync();
-            foreach (var key in keys)
-            {
-                Lists[key] = service.Read(key, blocks, this);
-                key.Observe(Lists[key], keys.Key.IsStale ? TimeSpan.Zero : start, "an archive");
-            }
+            Lists[key] = service.Read(key, blocks, this);
+            key.Observe(Lists[key], part.IsStale ? TimeSpan.Zero : start, "an archive");
         }
     }
 }

@@ -19,7 +19,7 @@ internal sealed class AvailabilityRules(Service service)
 
     private SimulatedCluster Cluster => service.Cluster;
 
-    private ReplicaGroup Group => service.Root;
+    private ReplicaGroup Group => service.Group;
 
     public async Task CheckResetAsync()
     {
@@ -29,7 +29,7 @@ internal sealed class AvailabilityRules(Service service)
         }
 
         // The transport reconnects at once, so it reports no server as unreachable.
-        var network = service.State.NetworkOf(Group.Id);
+        var network = service.Hosts.Network;
         var followers = Group.Voters.FindAll(one => one != leader);
         var hints = Cluster.World.Hints ?? new ConnectionHints(Cluster.World);
         Cluster.World.Hints = null;
@@ -78,7 +78,7 @@ internal sealed class AvailabilityRules(Service service)
     // A client would resend the write, and the leader's second entry would reveal that the first was lost.
     private async Task<bool> WriteOnceAsync(Replica leader)
     {
-        var server = service.State.Connect(leader.Id, Group.Id, service.ProcessOf(leader.Id).Address);
+        var server = service.Hosts.Connect(leader.Id, service.ProcessOf(leader.Id).Address);
         try
         {
             return await server.AskRemoteAsync(new ApplyBarrier(), DetectionTime, CancellationToken.None) is not RaftFailure;

@@ -44,16 +44,12 @@ internal sealed class BackupRules(Service service)
     /// <summary>Judges a group in a backup that claims to be confirmed, and that began at the given time.</summary>
     public void CheckConfirmed(BackupGroup group, TimeSpan start)
     {
-        foreach (var index in group.Parts.Select(static part => part.Index).Distinct())
+        var index = group.Parts[0].Index;
+        var exports = _exports.FindAll(export => export.Index == index && export.OpenedAt >= start);
+        if (!exports.Exists(static export => export.Witnessing.Configurations.Exists(export.IsConfirmedIn)))
         {
-            // The manifest does not name a part's partition.
-            var exports = _exports.FindAll(export => export.Index == index && export.OpenedAt >= start);
-            if (!exports.Exists(static export => export.Witnessing.Configurations.Exists(export.IsConfirmedIn)))
-            {
-                var reports = exports.SelectMany(static export => export.Reports.Values);
-                Cluster.Report(
-                    $"no qualified majority confirmed a backup; {group.Name} at {index}: {string.Join(", ", reports)}");
-            }
+            var reports = exports.SelectMany(static export => export.Reports.Values);
+            Cluster.Report($"no qualified majority confirmed a backup; {group.Name} at {index}: {string.Join(", ", reports)}");
         }
     }
 
@@ -63,13 +59,13 @@ internal sealed class BackupRules(Service service)
     /// </summary>
     public async Task ProvokeAsync()
     {
-        if (service.Root.Leader is not { Node: { } node } leader)
+        if (service.Group.Leader is not { Node: { } node } leader)
         {
             return;
         }
 
         // This order is the one in which the client tries exporters.
-        var followers = node.Configuration.Voters.Where(id => id != leader.Id).Select(id => service.Root[id]).ToList();
+        var followers = node.Configuration.Voters.Where(id => id != leader.Id).Select(id => service.Group[id]).ToList();
         var unqualified = followers[0];
         var others = followers[1..];
         if (SeededRandom.Stream(Cluster.World.Seed, "unqualified witness").Chance(0.6))

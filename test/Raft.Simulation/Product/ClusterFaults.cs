@@ -15,9 +15,13 @@ internal static class ClusterFaults
     {
         var server = run.PickServer();
         var duration = run.PickDuration();
-        var withNodes = run.Random.Chance(0.7);
+        var isEffective = RetiredDraws.DrawIsPauseEffective(run.Random);
         run.Begin($"{server}");
-        run.Cluster.ProcessesOf(server).ForEach(process => process.Pause(duration, withNodes));
+        if (isEffective)
+        {
+            run.Cluster.ProcessesOf(server).ForEach(process => process.Pause(duration));
+        }
+
         await run.Cluster.DelayAsync(duration);
     }
 
@@ -50,9 +54,9 @@ internal static class ClusterFaults
         for (var remaining = times; remaining > 0 && !cluster.IsHealed; remaining--)
         {
             var duration = 2 * run.PickDuration() / times;
-            foreach (var replica in cluster.ProcessesOf(server).SelectMany(static process => process.Running))
+            foreach (var process in cluster.ProcessesOf(server))
             {
-                replica.Incarnation!.BlockedUntil = (cluster.Now + duration).Ticks;
+                process.Running?.BlockedUntil = (cluster.Now + duration).Ticks;
             }
 
             await cluster.DelayAsync(duration);
@@ -78,23 +82,23 @@ internal static class ClusterFaults
     public static async Task IsolateAsync(
         StepRun run, List<Service> services, ServerId server, double share, TimeSpan? duration = null)
     {
-        var states = services.ConvertAll(static service => service.State);
+        var groups = services.ConvertAll(static service => service.Hosts);
         var links = run.Cluster.Servers.Remove(server)
             .SelectMany(other => new[] { (From: server, To: other), (From: other, To: server) })
             .Where(_ => run.Random.Chance(share)).ToList();
-        states.ForEach(state => links.ForEach(link => state.Cut(link.From, link.To)));
+        groups.ForEach(hosts => links.ForEach(link => hosts.Cut(link.From, link.To)));
         await run.Cluster.DelayAsync(duration ?? run.PickDuration());
-        states.ForEach(state => links.ForEach(link => state.HealLink(link.From, link.To)));
+        groups.ForEach(hosts => links.ForEach(link => hosts.HealLink(link.From, link.To)));
     }
 
     public static async Task CutGroupAsync(StepRun run)
     {
         var group = run.Pick(run.Cluster.Groups)!;
-        var state = group.Service.State;
+        var hosts = group.Service.Hosts;
         run.Begin(group.Name);
-        state.SetOutage(group.Id, isDown: true);
+        hosts.SetOutage(isDown: true);
         await run.WaitAsync();
-        state.SetOutage(group.Id, isDown: false);
+        hosts.SetOutage(isDown: false);
     }
 
     public static async Task BreakDiskAsync(StepRun run)
@@ -143,7 +147,7 @@ internal static class ClusterFaults
     {
         var cluster = run.Cluster;
         var server = run.PickServer();
-        var services = cluster.Services.FindAll(service => service.Groups.TrueForAll(group => group.CanLose(server)));
+        var services = cluster.Services.FindAll(service => service.Group.CanLose(server));
         if (cluster.Plan.FragileServers == 1 && services.Count > 0)
         {
             run.Begin($"{server}");
@@ -173,7 +177,7 @@ internal static class ClusterFaults
             process.StartProcess();
             await cluster.UntilAsync(() => !replica.Disk.IsJournalDamaged, RepairTime);
         }
-        else if (replica.Group is { Service.IsDurable: true, IsMap: false })
+        else if (replica.Group.Service.IsDurable)
         {
             run.Begin($"state of {replica.Group.Name}");
             replica.DamagedAt ??= cluster.Now;
@@ -192,7 +196,7 @@ internal static class ClusterFaults
     {
         var cluster = run.Cluster;
         var server = run.PickServer();
-        var durable = cluster.Groups.Where(static one => one is { Service.IsDurable: true, IsMap: false });
+        var durable = cluster.Groups.Where(static one => one.Service.IsDurable);
         var group = run.Pick(durable.Where(one => one.CanLose(server)));
         if (cluster.Plan.FragileServers > 1 || group?[server] is not { IsIntact: true } replica)
         {
@@ -213,8 +217,7 @@ internal static class ClusterFaults
     public static async Task FailCallbacksAsync(StepRun run)
     {
         var server = run.PickServer();
-        var replicas = run.Cluster.Services.OfType<LedgerService>().SelectMany(static service => service.DataGroups)
-            .Select(group => group[server]).ToList();
+        var replicas = run.Cluster.Services.OfType<LedgerService>().Select(service => service.Group[server]).ToList();
         if (replicas.Count == 0)
         {
             return;
@@ -231,8 +234,8 @@ internal static class ClusterFaults
     {
         var cluster = run.Cluster;
         var server = cluster.Servers[run.Random.Next(cluster.Plan.FragileServers)];
-        var replicas = cluster.Services.OfType<LedgerService>().SelectMany(static service => service.DataGroups)
-            .Select(group => group[server]).Where(static replica => replica.Node is not null).ToList();
+        var replicas = cluster.Services.OfType<LedgerService>().Select(service => service.Group[server])
+            .Where(static replica => replica.Node is not null).ToList();
         if (replicas.Count == 0)
         {
             return;
@@ -247,12 +250,12 @@ internal static class ClusterFaults
             // Copies are mostly taken from the leader.
             if (run.Random.Chance(0.5) && replica.Group.Leader is { } leader)
             {
-                replica.Group.Service.State.NetworkOf(replica.Group.Id)
+                replica.Group.Service.Hosts.Network
                     .Tell(leader.Server.Incarnation!, new TransferLeadership(server), ActorRefs.Nobody);
             }
         }
 
-        if (cluster.Plan.StagesRaces && replicas is [{ Group.Service.IsPartitioned: false } only])
+        if (cluster.Plan.StagesRaces && replicas is [var only])
         {
             await StagedRaces.LoseExporterAsync(run, only);
         }

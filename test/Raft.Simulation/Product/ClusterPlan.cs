@@ -1,10 +1,8 @@
-using Raft.Partitions.Model;
 using Raft.Settings;
 using Raft.Simulation.Groups;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
-using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -13,9 +11,8 @@ namespace Raft.Simulation.Product;
 /// <param name="Servers">The number of initial members.</param>
 /// <param name="Group">The settings that all groups share.</param>
 /// <param name="Integrity">The settings of consistency checks and scrubs.</param>
-/// <param name="Features">The name of each group, and its initial number of partitions or 0.</param>
-internal sealed record ClusterPlan(
-    int Servers, PartitionPlan Group, IntegritySettings Integrity, IReadOnlyList<(string Name, int Partitions)> Features)
+/// <param name="Features">The name of each group.</param>
+internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySettings Integrity, IReadOnlyList<string> Features)
 {
     /// <summary>
     /// The number of servers whose states may diverge. Only if it is one, that server's disk is also damaged and lost: together
@@ -38,11 +35,14 @@ internal sealed record ClusterPlan(
     /// <summary>Whether a typed service also takes <see cref="Readings"/>, and reschedules its timers in more ways.</summary>
     public bool HasWideWorkload { get; init; }
 
-    /// <summary>Whether the unpartitioned groups archive their logs to a <see cref="SimulatedBucket"/>.</summary>
+    /// <summary>Whether the groups archive their logs to a <see cref="SimulatedBucket"/>.</summary>
     public bool IsArchived { get; init; }
 
     /// <summary>Whether some faults are timed by <see cref="StagedRaces"/>.</summary>
     public bool StagesRaces { get; init; }
+
+    /// <summary>Whether a typed service gets commands just as a restore completes or a leadership transfer begins.</summary>
+    public bool IsPipelined { get; init; }
 
     /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
     public IEnumerable<string> Options => new[]
@@ -54,26 +54,24 @@ internal sealed record ClusterPlan(
         IsArchived ? "archive" : null,
         StagesRaces ? "races" : null,
         Features.Count == 1 ? "single" : null,
-        Features.Any(static feature => feature.Partitions > 0) ? "partitioned" : "plain",
+        IsPipelined ? "pipelined" : null,
     }.OfType<string>();
 
     public static ImmutableArray<string> OptionNames { get; } =
-        ["list", "discovery", "large", "leases", "wide", "archive", "races", "single", "plain", "partitioned"];
+        ["list", "discovery", "large", "leases", "wide", "archive", "races", "single", "pipelined"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
-        ["ledger", "durable", "sharded", "dictionary", "locks", "entities", "typed"];
+        ["ledger", "durable", "dictionary", "locks", "entities", "typed"];
 
     public static ClusterPlan Draw(ulong seed)
     {
         var random = SeededRandom.Stream(seed, "plan");
         var servers = random.Pick(3, 3, 3, 3, 4, 5);
         var spare = random.Pick(0, 1, 1, servers);
-        var group = new PartitionPlan(servers + spare, 0)
+        RetiredDraws.Skip(random, draws: 3);
+        var group = new ServicePlan(servers + spare)
         {
             Spare = spare,
-            Zones = random.Pick(1, 2, 3),
-            ChunkBytes = random.Pick(200, 1000, 32 * 1024),
-            LateRate = random.Pick(0, 0.01, 0.05),
             QuiesceAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
             Network = new NetworkFaults
             {
@@ -87,15 +85,12 @@ internal sealed record ClusterPlan(
                 SlowWriteRate = random.Pick(0, 0.05),
                 LosesWritesInACrash = random.Chance(0.5),
             },
-            Settings = new PartitionSettings
-            {
-                Interval = TimeSpan.FromMilliseconds(random.Pick(400, 1000)),
-                ReplaceAfter = TimeSpan.FromSeconds(random.Pick(2, 5, 300)),
-                MinLeadership = TimeSpan.FromSeconds(random.Pick(1, 5)),
-                RetireAfter = TimeSpan.FromSeconds(random.Pick(0.1, 5)),
-                MaxBytesPerSecond = random.Pick(200_000, 32_000_000),
-                SlotsPerMove = random.Pick(100, 200, 1024),
-            },
+        };
+        RetiredDraws.Skip(random, draws: 4);
+        group = group with { CatchUpBytesPerSecond = random.Pick(200_000, 32_000_000) };
+        RetiredDraws.Skip(random);
+        group = group with
+        {
             Snapshots = new SnapshotSettings
             {
                 Plugin = GroupPlan.SnapshotPlugin,
@@ -105,14 +100,10 @@ internal sealed record ClusterPlan(
                 TrailingEntries = random.Pick(0, 0, 20),
             },
         };
+        RetiredDraws.Skip(random, draws: 4);
+        var isPipelined = random.Pick(false, false, true, true, true);
         var features = DrawFeatures(random);
         var integrity = Swarm.DrawIntegrity(random) with { MaxRepairs = random.Pick(1, 3, 100) };
-        if (features.Exists(static feature => feature.Partitions > 0) && integrity.CheckInterval < TimeSpan.FromSeconds(2))
-        {
-            // Hashing a thousand slots more often would take most of the run's CPU time.
-            integrity = integrity with { CheckInterval = TimeSpan.FromSeconds(2) };
-        }
-
         var deployment = SeededRandom.Stream(seed, "deployment");
         var discovery = new DiscoverySettings { Hosts = "n{n}", StableFor = TimeSpan.FromSeconds(deployment.Pick(0, 0, 2)) };
         var usesDiscovery = deployment.Chance(0.5);
@@ -122,25 +113,21 @@ internal sealed record ClusterPlan(
             ApplyOnFollower = deployment.Pick(ApplyOnFollower.Redirect, ApplyOnFollower.Forward),
             HasLeaderLeases = deployment.Chance(0.3),
             HasWideWorkload = SeededRandom.Stream(seed, "wide workload").Chance(0.5),
-            IsArchived = SeededRandom.Stream(seed, "archive").Chance(0.3) && features.Exists(static one => one.Partitions == 0),
+            IsArchived = SeededRandom.Stream(seed, "archive").Chance(0.3),
             StagesRaces = SeededRandom.Stream(seed, "races").Chance(0.1),
+            IsPipelined = isPipelined,
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
             WatchBytes = random.Pick(1000, 5000, 4 << 20),
         };
     }
 
-    private static List<(string Name, int Partitions)> DrawFeatures(SeededRandom random)
+    private static List<string> DrawFeatures(SeededRandom random)
     {
-        var all = FeatureNames.Select(name => (name, name switch
-        {
-            "ledger" or "durable" => 0,
-            "sharded" => random.Pick(1, 2, 2, 3),
-            "typed" => random.Pick(0, 0, 1, 2, 3),
-            _ => random.Pick(0, 0, 1, 2),
-        })).ToArray();
+        // The ledger has two chances, because most faults of states and snapshots need it.
+        var all = FeatureNames.Insert(2, "ledger");
         var certain = random.Next(all.Length);
         var share = random.Chance(0.03) ? 1 : 0.1;
-        return [.. all.Where((_, position) => random.Chance(share) || position == certain)];
+        return [.. all.Where((_, position) => random.Chance(share) || position == certain).Distinct()];
     }
 }

@@ -1,5 +1,4 @@
 using Raft.Actors.Transport.Peers;
-using Raft.Partitions;
 using Raft.Simulation.Faults;
 using Raft.TestKit.World;
 
@@ -45,45 +44,44 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
 
     private static string? FindUnhealthy(Service service)
     {
-        if (!Runbook.HasWantedMembers(service) || (service.IsPartitioned && !service.State.IsSettled))
+        if (!Runbook.HasWantedMembers(service))
         {
-            return $"the members or partitions have not settled; {service.Name}";
+            return $"the members have not settled; {service.Name}";
         }
 
-        if (service.Groups.Find(static group => group.Voters.Count < group.Leader?.Node?.Configuration.Voters.Length) is { } weak)
+        var group = service.Group;
+        if (group.Voters.Count < group.Leader?.Node?.Configuration.Voters.Length)
         {
-            return $"a journal is not repaired; {weak.Name}";
+            return $"a journal is not repaired; {group.Name}";
         }
 
-        // A partition that was just recovered has settled with one replica.
-        if (service.DataGroups.Find(static group => group.Voters.Count < 3) is { } small)
+        if (group.Voters.Count < 3)
         {
-            return $"a group has too few replicas; {small.Name}";
+            return $"a group has too few replicas; {group.Name}";
         }
 
-        var voters = service.Groups.SelectMany(static group => group.Voters);
-        return voters.FirstOrDefault(static one => one.Node is not { HasState: true, Integrity.Problem: null }) is { } faulty
-            ? $"a replica is not repaired; {faulty.Group.Name} {faulty.Id}"
+        return group.Voters.Find(static one => one.Node is not { HasState: true, Integrity.Problem: null }) is { } faulty
+            ? $"a replica is not repaired; {group.Name} {faulty.Id}"
             : null;
     }
 
-    private static string? FindLagging(Service service) => service.DataGroups.Exists(static group =>
-        group.Voters.Exists(one => one.Node!.Value.LastApplied != group.Leader!.Node!.Value.Log.LastIndex))
-        ? $"a replica has not caught up; {service.Name}"
-        : null;
+    private static string? FindLagging(Service service) =>
+        service.Group.Voters.Exists(one => one.Node!.Value.LastApplied != service.Group.Leader!.Node!.Value.Log.LastIndex)
+            ? $"a replica has not caught up; {service.Name}"
+            : null;
 
     private void StartServices()
     {
-        foreach (var (name, partitions) in cluster.Plan.Features)
+        foreach (var name in cluster.Plan.Features)
         {
             Service service = name switch
             {
-                "dictionary" => new DictionaryService(cluster, name, partitions),
-                "locks" => new LockService(cluster, name, partitions),
-                "entities" => new EntityService(cluster, name, partitions),
-                "typed" => new TypedService(cluster, name, partitions),
-                "durable" => new LedgerService(cluster, name, partitions, LedgerKind.OnDisk),
-                _ => new LedgerService(cluster, name, partitions, LedgerKind.InMemory),
+                "dictionary" => new DictionaryService(cluster, name),
+                "locks" => new LockService(cluster, name),
+                "entities" => new EntityService(cluster, name),
+                "typed" => new TypedService(cluster, name),
+                "durable" => new LedgerService(cluster, name, LedgerKind.OnDisk),
+                _ => new LedgerService(cluster, name, LedgerKind.InMemory),
             };
             Services.Add(service);
             service.Start();
@@ -98,7 +96,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
     {
         cluster.World.RecordEvent(cluster.World.Outside, "the schedule ends");
         cluster.IsHealed = true;
-        Services.ForEach(static service => service.State.Heal());
+        Services.ForEach(static service => service.Hosts.Heal());
         Services.ForEach(service => cluster.Spawn(() => Runbook.RespondToAlarmsAsync(service)));
         await RequireAsync(bound, _ => cluster.Coverage.Running.FirstOrDefault() is { } step ? $"{step} has not ended" : null);
         await RequireAsync(bound, FindUnhealthy);
@@ -124,14 +122,14 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await archiving.CheckFinallyAsync();
         }
 
-        if (Services is [TypedService { IsPartitioned: false } typed])
+        if (Services is [TypedService typed])
         {
             await typed.Effects.Transfers.CheckAsync();
             await CheckReplicasAsync(typed, bound);
             await typed.Deliveries.CheckTransferAsync();
         }
 
-        await CheckLeaderStaysAsync(Services[0].Root);
+        await CheckLeaderStaysAsync(Services[0].Group);
         await new VerdictRules(Services[0]).CheckInputsAsync();
         if (Services.OfType<LedgerService>().FirstOrDefault() is { } queried)
         {
@@ -141,7 +139,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         var availability = new AvailabilityRules(Services[0]);
         await availability.CheckResetAsync();
         await availability.CheckBlockedServerAsync();
-        if (Services is [LedgerService { IsPartitioned: false } ledger])
+        if (Services is [LedgerService ledger])
         {
             await CheckTimerAsync(ledger);
             await CheckIdleClientAsync(ledger, bound);
@@ -165,10 +163,10 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await RequireAsync(bound, FindUnhealthy);
             await slowness.CheckDisksAsync(SlowDisks.DrawSyncTimes(_random, cluster.Servers, SlownessRules.MaxSyncTime));
         }
-        else if (Services.Find(static service => service is { IsPartitioned: false, Backup: not null }) is { } backedUp)
+        else
         {
             await RequireAsync(bound, FindUnhealthy);
-            await backedUp.Backups.ProvokeAsync();
+            await Services[0].Backups.ProvokeAsync();
         }
     }
 
@@ -187,7 +185,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await RequireAsync(bound, _ => FindUnhealthy(service) ?? FindLagging(service) ?? service.FindUnfinished());
         foreach (var key in service.Keys)
         {
-            service.GroupOf(key).Voters.ForEach(replica => key.Observe(service.Peek(replica, key), cluster.Now, "a replica"));
+            service.Group.Voters.ForEach(replica => key.Observe(service.Peek(replica, key), cluster.Now, "a replica"));
         }
     }
 
@@ -211,7 +209,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
 
         foreach (var follower in group.Voters.Where(one => one != leader))
         {
-            var node = group.Service.State.NetworkOf(group.Id).NodeOf(follower.Server.Incarnation!);
+            var node = group.Service.Hosts.Network.NodeOf(follower.Server.Incarnation!);
             node.Tell(new PeerUnreachable(leader.Server.Address, PeerWatch.Attempts - 1));
             await cluster.DelayAsync(TimeSpan.FromSeconds(2));
         }
@@ -260,7 +258,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         originals.ForEach(cluster.Kill);
 
         // A client that has only followed the leader now knows no running server.
-        var leader = ledger.Root.Leader!.Id;
+        var leader = ledger.Group.Leader!.Id;
         cluster.Kill(leader);
         await LedgerService.AppendAsync(idle, ledger.Keys[0]);
         cluster.Start(leader);
@@ -271,13 +269,10 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
     {
         await RequireAsync(bound, FindUnhealthy);
         cluster.Coverage.Count("leader killed for good");
-        cluster.Kill(Services[0].Root.Leader!.Id);
+        cluster.Kill(Services[0].Group.Leader!.Id);
         await CheckProgressAsync();
-        await RoutineActions.VerifyAsync(Services[0].Root);
-        if (Services.FindAll(static service => service.Backup is not null) is [_, ..] services)
-        {
-            await Archive.WriteAsync(cluster, services);
-        }
+        await RoutineActions.VerifyAsync(Services[0].Group);
+        await Archive.WriteAsync(cluster, Services);
     }
 
     private async Task RequireAsync(TimeSpan bound, Func<Service, string?> findProblem)
@@ -285,18 +280,10 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await cluster.UntilAsync(() => Services.TrueForAll(service => findProblem(service) is null), bound);
         if (Services.Select(findProblem).FirstOrDefault(static problem => problem is not null) is { } remaining)
         {
-            var maps = Services.Where(static one => one.IsPartitioned).Select(static one => Describe(one.State.Map));
-            cluster.Report($"liveness: {remaining};\n    {string.Join<object>("\n    ", [.. cluster.Groups, .. maps])}");
+            cluster.Report($"liveness: {remaining};\n    {string.Join("\n    ", cluster.Groups)}");
 
             // The run stops at its first violation, before this pause ends.
             await cluster.PauseAsync();
         }
     }
-
-    private static string Describe(PartitionMap map) =>
-        $"map: move {map.Move?.From}>{map.Move?.To} {map.Move?.IsCommitted}, "
-        + $"reshaping {map.Reshaping?.From}>{map.Reshaping?.To}, "
-        + string.Join(", ", map.Partitions.Select(one =>
-            $"p{one.Id} has {map.SlotsOf(one.Id).Length} slots on [{string.Join(' ', one.Replicas)}] wants "
-            + $"[{string.Join(' ', one.Wanted)}] bootstrapped {one.IsBootstrapped} unfinished {one.UnfinishedMove?.Id}"));
 }

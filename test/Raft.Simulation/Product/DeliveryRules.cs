@@ -14,9 +14,6 @@ internal sealed record Attempt(
     /// <summary>Stands for the relay's memory, which a restart of the node loses together with the state machine.</summary>
     public IStateMachine Machine { get; } = Replica.Server.StateMachine!;
 
-    /// <summary>Changes with each slot move; null during one. A frozen slot's leader forgets its outcomes.</summary>
-    public long? Placement { get; } = Replica.Group.Service.State.Map is { Move: null } map ? map.Generation : null;
-
     /// <summary>The node's term; 0 if the state machine was blocked or paused so recently that it may not know it.</summary>
     public long Term { get; } = IsCatchingUp(Replica) ? 0 : Replica.Node?.Term ?? 0;
 
@@ -110,11 +107,7 @@ internal sealed class DeliveryRules(TypedService service)
             return "a handler exceeded its concurrency";
         }
 
-        if (service.FindMachine(attempt.Replica, attempt.Key)?.Rows is not { } rows)
-        {
-            return "a message was delivered from a slot that is not served";
-        }
-
+        var rows = ((TypedStateMachine)attempt.Machine).Rows;
         if (rows.Control.Paused.HasFlag(EffectKinds.Outbox))
         {
             return "a message was delivered during a pause";
@@ -145,8 +138,7 @@ internal sealed class DeliveryRules(TypedService service)
             return "two attempts of an ordering key overlapped";
         }
 
-        if (_succeeded.TryGetValue(attempt.Id, out var success) && success.Machine == attempt.Machine
-            && success.Placement is not null && success.Placement == attempt.Placement)
+        if (_succeeded.TryGetValue(attempt.Id, out var success) && success.Machine == attempt.Machine)
         {
             return "a server repeated a message that it had delivered";
         }
@@ -173,7 +165,7 @@ internal sealed class DeliveryRules(TypedService service)
     private void NoteConfirmation(Attempt attempt)
     {
         if (attempt.Replica.Node is { Role: RaftRole.Leader } node && node.Term == attempt.Term
-            && service.FindMachine(attempt.Replica, attempt.Key) is { } machine
+            && TypedService.FindMachine(attempt.Replica) is { } machine
             && machine.Rows.Outbox.Find(OutboxId.Parse(attempt.Id)!.Value) is null)
         {
             _confirmed[attempt.Id] = attempt;

@@ -3,7 +3,6 @@ using Raft.Actors.Node;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
 using Raft.Actors.Servers.Health;
-using Raft.Partitions;
 using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Product;
@@ -25,7 +24,7 @@ internal sealed class Deployment(Service service)
 
     private SimulatedCluster Cluster => service.Cluster;
 
-    /// <summary>Completes the environment of a server of the service's own group, which is about to start.</summary>
+    /// <summary>Completes the environment of a server that is about to start.</summary>
     public RaftEnvironment Connect(SimulatedServer server, RaftEnvironment environment)
     {
         if (Cluster.Plan.Discovery is { } discovery)
@@ -43,7 +42,7 @@ internal sealed class Deployment(Service service)
     public void StartDiscovery(SimulatedServer server)
     {
         var incarnation = server.Incarnation!;
-        var network = service.State.NetworkOf(Partition.MapId);
+        var network = service.Hosts.Network;
         var environment = _servers[server.Id].DiscoveryOf(network.SupervisorOf(incarnation)) with
         {
             Resolve = address => network.LinkToDiscovery(server, address),
@@ -53,29 +52,24 @@ internal sealed class Deployment(Service service)
 
     public DiscoveryReport? ReportOf(ServerId server) => _servers[server].Process.ReportOf(service.Name);
 
-    /// <summary>Returns the verdict on a group, as a server computes it for <c>raftctl status</c>.</summary>
-    public async Task<GroupHealth> SurveyAsync(ReplicaGroup group, ServerId observer)
+    /// <summary>Returns the verdict on the group, as a server computes it for <c>raftctl status</c>.</summary>
+    public async Task<GroupHealth> SurveyAsync(ServerId observer)
     {
-        var state = service.State;
         var self = service.ProcessOf(observer).Address;
-        var isRoot = group == service.Root;
-        var contacts = isRoot
-            ? _servers[observer].Process.ContactsOf(service.Name).Prepend(self)
-            : state.Map.AddressesOf(state.Map.Find(group.Id)!.Replicas);
+        var contacts = _servers[observer].Process.ContactsOf(service.Name).Prepend(self);
         var health = await GroupHealth.SurveyAsync(
-            group.Name, self, [.. contacts], address => AskAsync(observer, group, address), Cluster.DelayAsync);
-        return health with { OtherHistory = isRoot ? ReportOf(observer)?.OtherHistory : null };
+            service.Name, self, [.. contacts], address => AskAsync(observer, address), Cluster.DelayAsync);
+        return health with { OtherHistory = ReportOf(observer)?.OtherHistory };
     }
 
-    /// <summary>Returns a server's status in the service's own group, whichever links are cut; null if it is down.</summary>
-    public Task<RaftStatus?> AskLocallyAsync(ServerId server) =>
-        AskAsync(server, service.Root, service.ProcessOf(server).Address);
+    /// <summary>Returns a server's status, whichever links are cut; null if it is down.</summary>
+    public Task<RaftStatus?> AskLocallyAsync(ServerId server) => AskAsync(server, service.ProcessOf(server).Address);
 
-    private async Task<RaftStatus?> AskAsync(ServerId observer, ReplicaGroup group, string address)
+    private async Task<RaftStatus?> AskAsync(ServerId observer, string address)
     {
         try
         {
-            var server = service.State.Connect(observer, group.Id, address);
+            var server = service.Hosts.Connect(observer, address);
             return await server.AskRemoteAsync(new GetStatus(), StatusTimeout, CancellationToken.None) as RaftStatus;
         }
         catch (AskTimeoutException)
@@ -87,7 +81,7 @@ internal sealed class Deployment(Service service)
     // A pod that was scaled away keeps its name until it has left its group.
     private bool HasName(ServerId server) => !Pending.Contains(server)
         && (Cluster.Members.Contains(server)
-            || (Cluster.Servers.Contains(server) && service.Root.KnownConfiguration.Contains(server)));
+            || (Cluster.Servers.Contains(server) && service.Group.KnownConfiguration.Contains(server)));
 
     private NumberedHosts StartLookups(SimulatedServer server, string pattern)
     {

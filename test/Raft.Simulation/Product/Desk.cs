@@ -102,7 +102,7 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
 
     protected SeededRandom Random => _service.HandlerRandom;
 
-    private bool HasUniqueSeats => _release > 0 && !_service.IsPartitioned;
+    private bool HasUniqueSeats => _release > 0;
 
     protected override void OnEpochStarted(Epoch epoch) => State.LastTicket = epoch.ContinueAfter(State.LastTicket);
 

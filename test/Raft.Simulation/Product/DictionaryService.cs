@@ -6,16 +6,15 @@ using Raft.Collections.StateMachine;
 namespace Raft.Simulation.Product;
 
 /// <summary>Dictionaries whose only item is extended by compare-and-set, and followed by a watch that resumes.</summary>
-internal sealed class DictionaryService(SimulatedCluster cluster, string name, int partitions)
-    : Service(cluster, name, partitions)
+internal sealed class DictionaryService(SimulatedCluster cluster, string name) : Service(cluster, name)
 {
     private const string Item = "list";
 
-    private readonly List<Func<string, RaftClient>> _clients = [];
+    private readonly List<RaftClient> _clients = [];
     private readonly Dictionary<KeyHistory, IssuedNumbers> _versions = [];
     private long[] _watched = [];
 
-    public override string? FindUnfinished() => Peek(GroupOf(Keys[0]).Leader!, Keys[0]).SequenceEqual(_watched)
+    public override string? FindUnfinished() => Peek(Group.Leader!, Keys[0]).SequenceEqual(_watched)
         ? null
         : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
 
@@ -55,7 +54,7 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name, i
             var format = new DictionaryFormat<string, long[]>(key.Name);
             var put = KeyValueCommand.Put(
                 format.WriteKey(Item), format.WriteValue([.. list, write]), KeyValueCondition.Of(current?.Version ?? 0));
-            var store = new KeyValueClient(_clients[caller](key.Name));
+            var store = new KeyValueClient(_clients[caller]);
             var result = await store.ApplyAsync(KeyValueCommandCodec.Encode(put), default);
             if (result.Kind != KeyValueResultKind.Written)
             {
@@ -73,12 +72,11 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name, i
         (ReadOnlyMemory<byte>)KeyValueQuery.Get(new DictionaryFormat<string, long[]>(key.Name).WriteKey(Item)).Encode();
 
     protected override long[] Decode(object result) =>
-        KeyValueQueryResult.Decode(BytesOf(result)) is KeyValueQueryResult.Value { Exists: true } found
+        KeyValueQueryResult.Decode((ReadOnlyMemory<byte>)result) is KeyValueQueryResult.Value { Exists: true } found
             ? JsonSerializer.Deserialize<long[]>(found.Bytes.Span)!
             : [];
 
-    private ReplicatedDictionary<string, long[]> DictionaryOf(int caller, KeyHistory key) =>
-        new(_clients[caller](key.Name), key.Name);
+    private ReplicatedDictionary<string, long[]> DictionaryOf(int caller, KeyHistory key) => new(_clients[caller], key.Name);
 
     /// <summary>Reads the dictionary, and follows its changes until the watch reports that it cannot continue.</summary>
     private async Task WatchAsync(KeyHistory key)

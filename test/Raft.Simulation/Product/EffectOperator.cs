@@ -1,4 +1,3 @@
-using Raft.Partitions.Messages;
 using Raft.Tables.Formats;
 using Raft.Tables.Outbox;
 using Raft.Tables.Rows;
@@ -37,66 +36,60 @@ internal sealed class EffectOperator(TypedService service)
         while (true)
         {
             await Cluster.DelayAsync(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(Cluster.IsHealed ? 1 : 8)));
-            foreach (var key in service.Keys.Take(service.IsPartitioned ? service.Keys.Count : 1))
+            if (service.Group.Leader is { HasDamagedRow: false } leader && TypedService.FindMachine(leader) is { } machine)
             {
-                if (service.DataGroups.Count > 0 && service.GroupOf(key).Leader is { HasDamagedRow: false } leader
-                    && service.FindMachine(leader, key) is { } machine)
-                {
-                    Attend(leader, key, machine.Rows);
-                }
+                Attend(leader, machine.Rows);
             }
         }
     }
 
-    public Task<object?> PauseAsync(Replica leader, KeyHistory key, EffectKinds kinds) =>
-        SendAsync(leader, key, EffectChangeFormat.WritePause(kinds, isPaused: true));
+    public static Task<object?> PauseAsync(Replica leader, EffectKinds kinds) =>
+        SendAsync(leader, EffectChangeFormat.WritePause(kinds, isPaused: true));
 
     /// <summary>Pauses everything, as a careful operator does before a restore, and checks that the pause outlasts it.</summary>
     public async Task WhilePausedAsync(Func<Task> action)
     {
-        var key = service.Keys[0];
         _isBusy = true;
-        var isPaused = _openResumes == 0 && service.DataGroups.Count > 0 && service.GroupOf(key).Leader is { } leader
-            && await PauseAsync(leader, key, EffectKinds.All) is Applied applied && !SlotEnvelope.IsRefusal(applied.Result);
+        var isPaused = _openResumes == 0 && service.Group.Leader is { } leader
+            && await PauseAsync(leader, EffectKinds.All) is Applied;
         await action();
-        if (isPaused && service.GroupOf(key).Leader is { IsIntact: true } current
+        if (isPaused && service.Group.Leader is { IsIntact: true } current
             && await TypedSteps.AskAsync(current, new ApplyBarrier()) is Applied
-            && service.FindMachine(current, key)?.Rows.Control.Paused is { } paused && paused != EffectKinds.All)
+            && TypedService.FindMachine(current)?.Rows.Control.Paused is { } paused && paused != EffectKinds.All)
         {
-            Cluster.Report($"a pause has ended without a resume; {paused} of {key.Name}");
+            Cluster.Report($"a pause has ended without a resume; {paused}");
         }
 
         _isBusy = false;
     }
 
-    private async Task ResumeAsync(Replica leader, KeyHistory key, EffectKinds kind)
+    private async Task ResumeAsync(Replica leader, EffectKinds kind)
     {
-        if (await SendAsync(leader, key, EffectChangeFormat.WritePause(kind, isPaused: false))
+        if (await SendAsync(leader, EffectChangeFormat.WritePause(kind, isPaused: false))
             is Applied or RaftFailure { Outcome: RaftOutcome.NotDone })
         {
             _openResumes--;
         }
     }
 
-    private Task<object?> SendAsync(Replica leader, KeyHistory key, byte[] command) =>
-        TypedSteps.AskAsync(leader, new Apply(command) { Extensions = service.ExtensionsOf(key) });
+    private static Task<object?> SendAsync(Replica leader, byte[] command) => TypedSteps.AskAsync(leader, new Apply(command));
 
-    private void Attend(Replica leader, KeyHistory key, AppliedRows rows)
+    private void Attend(Replica leader, AppliedRows rows)
     {
         var kind = _random.Pick(EffectKinds.Timers, EffectKinds.Outbox);
         if (!_isBusy && rows.Control.Paused.HasFlag(kind))
         {
-            Cluster.Coverage.Count(rows.Control.IsCopy ? "copy resumed" : "effects resumed", $"{kind} of {key.Name}");
+            Cluster.Coverage.Count(rows.Control.IsCopy ? "copy resumed" : "effects resumed", $"{kind} of {service.Keys[0].Name}");
             Resumed.Add((service.Deployment, kind));
             _openResumes++;
-            Cluster.Spawn(() => ResumeAsync(leader, key, kind));
+            Cluster.Spawn(() => ResumeAsync(leader, kind));
         }
 
         // A retry would let a poison kill again.
         if (service.Poison is null && ChangeMessages(rows).Concat(ChangeTimers(rows)).ToList() is [_, ..] changes)
         {
             changes.ForEach(one => Cluster.Coverage.Add(one.Action == EffectAction.Retry ? "effect retried" : "effect dropped"));
-            Cluster.Spawn(() => SendAsync(leader, key, EffectChangeFormat.WriteChanges(changes)));
+            Cluster.Spawn(() => SendAsync(leader, EffectChangeFormat.WriteChanges(changes)));
         }
     }
 

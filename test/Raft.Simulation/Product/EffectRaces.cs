@@ -20,13 +20,8 @@ internal sealed class EffectRaces(TypedService service)
     {
         await DeposeDeliveringLeaderAsync(duration: TimeSpan.FromMilliseconds(500));
         await SetClocksBackAsync();
-
-        // A partition's planner would undo the transfer.
-        if (!service.IsPartitioned)
-        {
-            await PauseAfterClaimsAsync();
-            await ReturnToDeliveringLeaderAsync();
-        }
+        await PauseAfterClaimsAsync();
+        await ReturnToDeliveringLeaderAsync();
     }
 
     public void OnEvaluating(Replica leader, TransactionInput input)
@@ -37,7 +32,7 @@ internal sealed class EffectRaces(TypedService service)
             Cluster.Spawn(async () =>
             {
                 await Cluster.DelayAsync(_random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(3)));
-                await service.Operator.PauseAsync(leader, Key, EffectKinds.Timers);
+                await EffectOperator.PauseAsync(leader, EffectKinds.Timers);
             });
         }
     }
@@ -47,7 +42,7 @@ internal sealed class EffectRaces(TypedService service)
     {
         service.Couriers.Duration = duration;
         await AppendAsync(count: 3);
-        var leader = service.GroupOf(Key).Leader;
+        var leader = service.Group.Leader;
         if (leader?.Server.Incarnation is { } process)
         {
             process.PausedUntil = (Cluster.Now + LeaderPause).Ticks;

@@ -13,8 +13,7 @@ using Raft.Simulation.Entities;
 namespace Raft.Simulation.Product;
 
 /// <summary>Entities that recover and append events, and a projection that stops and resumes from its offset.</summary>
-internal sealed class EntityService(SimulatedCluster cluster, string name, int partitions)
-    : Service(cluster, EntitySettings.GroupOf(name, partitions), partitions)
+internal sealed class EntityService(SimulatedCluster cluster, string name) : Service(cluster, name)
 {
     private const int PageBytes = 256 * 1024;
 
@@ -22,8 +21,8 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
         .ParseString("raft { client-only = on, persistence.page-bytes = 1KiB }")
         .WithFallback(EntitySettings.Reference).WithFallback(RaftSettings.DefaultConfig());
 
-    private readonly EntitySettings _settings = new(ClientOnly, name, partitions);
-    private readonly Dictionary<(int Group, long Offset), long> _offsets = [];
+    private readonly EntitySettings _settings = new(ClientOnly, name, 0);
+    private readonly Dictionary<long, long> _offsets = [];
     private readonly List<long> _projected = [];
     private EntityGroups _groups = null!;
     private long _offset;
@@ -33,7 +32,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
     public override GroupBackup Backup => new EntityGroupBackup(System, Admin, _groups);
 
     public override string? FindUnfinished() =>
-        Peek(GroupOf(Keys[0]).Leader!, Keys[0]).SequenceEqual(_projected) ? null : "the projection is stalled";
+        Peek(Group.Leader!, Keys[0]).SequenceEqual(_projected) ? null : "the projection is stalled";
 
     public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>
     [
@@ -68,7 +67,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
         key.Observe(list, start, "a recovery");
         foreach (var stored in page.Events)
         {
-            var offset = (_groups.IndexOf(key.Name), stored.Position);
+            var offset = stored.Position;
             if (!_offsets.TryAdd(offset, WriteOf(stored)) && _offsets[offset] != WriteOf(stored))
             {
                 Cluster.Report($"an offset was issued twice; {stored.Position} in {Name}");
@@ -109,7 +108,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name, int p
         }
         catch (RaftPersistenceException refused) when (refused.Message.Contains("rebuild", StringComparison.OrdinalIgnoreCase))
         {
-            if (Rewinds.Count == 0 && !Cluster.Coverage.Counts.ContainsKey("rebuild"))
+            if (Rewinds.Count == 0)
             {
                 Cluster.Report($"a projection must be rebuilt without a rewind; {refused.Message}");
             }

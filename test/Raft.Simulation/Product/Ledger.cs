@@ -40,12 +40,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     {
         CheckClock(command);
         State = State with { Revision = command.Revision, Divergence = replica?.Divergence?.Id ?? State.Divergence };
-        if (replica is not null)
-        {
-            service.OnHeld(replica, State.Divergence);
-            service.OnUsed(replica, State.Divergence);
-        }
-
+        service.OnHeld(replica, State.Divergence);
         if ((command.Value as string)?.Split(' ') is not [var key, var write])
         {
             State = State with { DueAt = State.DueAt <= command.LogTime ? null : State.DueAt };

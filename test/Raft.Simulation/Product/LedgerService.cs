@@ -1,7 +1,5 @@
 using System.Text.Json;
 using Raft.Actors.Node;
-using Raft.Backups;
-using Raft.Partitions;
 using Raft.Simulation.Storage;
 
 namespace Raft.Simulation.Product;
@@ -19,15 +17,11 @@ internal enum LedgerKind
 }
 
 /// <summary>A group with the application's own state machine, which has timers and can diverge.</summary>
-internal sealed class LedgerService(SimulatedCluster cluster, string name, int partitions, LedgerKind kind)
-    : Service(cluster, name, partitions)
+internal sealed class LedgerService(SimulatedCluster cluster, string name, LedgerKind kind) : Service(cluster, name)
 {
-    private readonly List<Func<string, RaftClient>> _clients = [];
+    private readonly List<RaftClient> _clients = [];
 
     public override bool IsDurable => kind == LedgerKind.OnDisk;
-
-    // Applications cannot partition a state on disk. Only entities are, and they have their own backup.
-    public override GroupBackup? Backup => IsDurable && IsPartitioned ? null : base.Backup;
 
     public byte Encoding => kind == LedgerKind.Incompatible ? (byte)2 : (byte)1;
 
@@ -38,7 +32,7 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     public QueryBursts Bursts => field ??= new(this);
 
-    public bool HasTimer => Keys.Exists(key => GroupOf(key).Leader is not { } leader || PageOn(leader, key)?.HasTimer != false);
+    public bool HasTimer => Keys.Exists(key => Group.Leader is not { } leader || PageOn(leader, key)?.HasTimer != false);
 
     /// <summary>Returns whether a replica's state has a divergence that does not count as right.</summary>
     public bool HasDiverged(Replica replica) =>
@@ -51,14 +45,6 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
         if (Find(divergence) is { } found && found.Origin == replica?.Group)
         {
             found.Holders.Add(replica.Id);
-        }
-    }
-
-    public void OnUsed(Replica replica, long divergence)
-    {
-        if (Find(divergence) is { IsAccepted: false } found && found.Origin != replica.Group)
-        {
-            Cluster.Report($"a diverged state was moved; from {found.Origin.Name} to {replica.Group.Name}");
         }
     }
 
@@ -75,12 +61,12 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     public override string? FindUnfinished()
     {
-        if (Root.Voters.Find(static one => one.Server.StateMachine is Ledger { OpenViews.Count: > 0 }) is { } leaking)
+        if (Group.Voters.Find(static one => one.Server.StateMachine is Ledger { OpenViews.Count: > 0 }) is { } leaking)
         {
             return $"a view of the state is never closed; {Name} {leaking}";
         }
 
-        var diverged = DataGroups.SelectMany(static group => group.Voters).FirstOrDefault(HasDiverged);
+        var diverged = Group.Voters.Find(HasDiverged);
         return diverged is null ? null : $"a diverged state is not repaired; {diverged.Group}";
     }
 
@@ -90,13 +76,11 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
         return PageOf(applied.Result).List;
     });
 
-    public RaftClient ClientOf(KeyHistory key) => Partitions?.For(key.Name) ?? Admin;
-
     /// <summary>Reads a key by the given query, and checks the result if there is one.</summary>
     public async Task ReadAsync(KeyHistory key, string query, ReadConsistency consistency, TimeSpan timeout)
     {
         var start = Cluster.Now;
-        var read = ClientOf(key).ReadAsync(query, consistency, timeout: timeout);
+        var read = Admin.ReadAsync(query, consistency, timeout: timeout);
         if (await CountAsync(read))
         {
             key.Observe(Decode((await read).Result!), start, "a read");
@@ -112,7 +96,7 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
 
     protected override RaftEnvironment Customize(Replica replica, RaftEnvironment environment)
     {
-        if (!IsDurable || IsPartitioned)
+        if (!IsDurable)
         {
             return environment;
         }
@@ -124,7 +108,7 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
     protected override void StartClients()
     {
         AddKeys();
-        for (var caller = 0; caller < Callers + (IsPartitioned ? 1 : 0); caller++)
+        for (var caller = 0; caller < Callers; caller++)
         {
             // Most clients never make a call that lasts as long as the attempt timeout.
             var timeout = TimeSpan.FromSeconds(Random.Pick(0.5, 1, 1.5, 10));
@@ -132,32 +116,10 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
         }
     }
 
-    // For a moment the target serves the slots while the source still has them. A client that only reads keeps the old map.
-    protected override void OnMoveChanged(SlotMove move)
-    {
-        if (move.IsCommitted == true && !IsClosed && Keys.Find(key => move.Slots.Contains(SlotOf(key))) is { } moved)
-        {
-            Cluster.Spawn(() => CountAsync(WriteAndReadAsync()));
-        }
-
-        // A move is short, so the callers would rarely have commands in flight when it freezes, commits or aborts.
-        if (!IsClosed && Keys.Find(key => move.Slots.Contains(SlotOf(key))) is { } moving)
-        {
-            Cluster.Spawn(() => CountAsync(PipelineAsync(Random.Next(Callers), moving, TimeSpan.FromMilliseconds(40))));
-        }
-
-        async Task WriteAndReadAsync()
-        {
-            await AppendAsync(Partitions!.For(moved.Name), moved);
-            var start = Cluster.Now;
-            moved.Observe(Decode((await _clients[^1](moved.Name).ReadAsync(moved.Name)).Result!), start, "a read");
-        }
-    }
-
     protected override async Task<bool> CallAsync(int caller)
     {
         var key = Random.Pick<KeyHistory>([.. Keys]);
-        var client = _clients[caller](key.Name);
+        var client = _clients[caller];
         if (Random.Chance(0.1))
         {
             await PipelineAsync(caller, key, TimeSpan.FromMilliseconds(Random.Pick(0, 5, 200)));
@@ -186,7 +148,7 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
     private Task AppendAsync(int caller, KeyHistory key, TimeSpan? timeout = null) => key.AppendAsync(async write =>
     {
         Order.OnSent(write, caller);
-        var applied = await _clients[caller](key.Name).ApplyAsync(FormattableString.Invariant($"{key.Name} {write}"), timeout);
+        var applied = await _clients[caller].ApplyAsync(FormattableString.Invariant($"{key.Name} {write}"), timeout);
         return PageOf(applied.Result).List;
     });
 

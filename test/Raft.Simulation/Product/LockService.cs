@@ -5,7 +5,7 @@ using Raft.Locks.Messages;
 namespace Raft.Simulation.Product;
 
 /// <summary>Locks that two processes compete for, and sometimes hold for longer than their time to live.</summary>
-internal sealed class LockService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
+internal sealed class LockService(SimulatedCluster cluster, string name) : Service(cluster, name)
 {
     private const int Locks = 3;
 
@@ -26,18 +26,13 @@ internal sealed class LockService(SimulatedCluster cluster, string name, int par
         _tokens.AddRange(Enumerable.Range(0, Locks).Select(_ => new IssuedNumbers(Cluster, "fencing token")));
         for (var caller = 0; caller < Callers; caller++)
         {
-            var clientFor = Connect(ClientSettings);
-            var buckets = Enumerable.Range(0, IsPartitioned ? CoordinationClient.PartitionedBucketCount : 1)
-                .Select(bucket => new CoordinationGroup(clientFor(CoordinationClient.KeyOfBucket(bucket))));
+            var group = new CoordinationGroup(Connect(ClientSettings));
             _clients.Add(new CoordinationClient(
-                buckets, new() { TimeToLive = TimeToLive }, Cluster.Time, () => $"owner-{Cluster.NextNumber()}"));
+                [group], new() { TimeToLive = TimeToLive }, Cluster.Time, () => $"owner-{Cluster.NextNumber()}"));
         }
 
-        if (!IsPartitioned)
-        {
-            var group = new CoordinationGroup(Connect(ClientSettings)(string.Empty));
-            Cluster.Spawn(() => AbandonRepeatedlyAsync(group));
-        }
+        var abandoning = new CoordinationGroup(Connect(ClientSettings));
+        Cluster.Spawn(() => AbandonRepeatedlyAsync(abandoning));
     }
 
     protected override async Task<bool> CallAsync(int caller)
@@ -113,7 +108,7 @@ internal sealed class LockService(SimulatedCluster cluster, string name, int par
             heldAt = readAt;
         }
 
-        var renewedAt = Root.RecoveredOfflineAt is { } recovery && recovery > start ? recovery : start;
+        var renewedAt = Group.RecoveredOfflineAt is { } recovery && recovery > start ? recovery : start;
         if (Cluster.Now < renewedAt + TimeToLive && !Rewinds.Exists(rewind => rewind.End >= heldAt))
         {
             Cluster.Report($"a lock expired early; {lockName} was valid until {(renewedAt + TimeToLive).TotalSeconds} s");

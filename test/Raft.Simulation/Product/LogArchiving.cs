@@ -2,7 +2,6 @@ using Raft.Actors.Node;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
-using Raft.Partitions;
 using Raft.Settings;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
@@ -14,7 +13,7 @@ namespace Raft.Simulation.Product;
 /// equals the backup that was taken there. A server that reports a lag and no problem can restore all that is older. The
 /// retention keeps its period. A new group whose predecessor has an archive serves only after an operator has acted.
 /// </summary>
-/// <param name="service">The service, which is not partitioned.</param>
+/// <param name="service">The service.</param>
 /// <param name="newMachine">Creates a state machine that belongs to no replica.</param>
 internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachine> newMachine)
 {
@@ -39,7 +38,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         IdleInterval = TimeSpan.FromSeconds(_random.Pick(5, 60)),
     };
 
-    private History? CurrentHistory => service.Root.Leader?.Node is { } leader ? History.Of(leader) : null;
+    private History? CurrentHistory => service.Group.Leader?.Node is { } leader ? History.Of(leader) : null;
 
     /// <summary>Rolls a running group back to an index or a time, as after a wrong command.</summary>
     public static async Task RestoreMomentAsync(StepRun run)
@@ -78,7 +77,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     {
         var process = _processes[server.Id];
         var incarnation = server.Incarnation!;
-        var supervisor = service.State.NetworkOf(Partition.MapId).SupervisorOf(incarnation);
+        var supervisor = service.Hosts.Network.SupervisorOf(incarnation);
 
         // The service's client does not exist until its first servers have started.
         Cluster.Spawn(() =>
@@ -103,7 +102,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     }
 
     /// <summary>Describes a running voter whose archive is not healthy; null if there is none.</summary>
-    public string? FindUnhealthy() => service.Root.Voters
+    public string? FindUnhealthy() => service.Group.Voters
         .Select(voter => _processes[voter.Id].Archiver?.Describe())
         .Select(status => status is null ? null : status.Problem ?? FindWrongTimeline(status))
         .Where(static problem => problem is not null)
@@ -132,7 +131,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
     private IObjectStore Connect() => Cluster.Bucket.Connect(static () => true);
 
-    private ArchivedGroup GroupOn(IObjectStore store) => new(Cluster.World.System, service.Backup!, store, Settings);
+    private ArchivedGroup GroupOn(IObjectStore store) => new(Cluster.World.System, service.Backup, store, Settings);
 
     private ArchivedGroupReader ReaderOn(IObjectStore store) => new(GroupOn(store), CreateReplayEnvironment);
 
@@ -150,7 +149,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         for (var round = 0; ; round++)
         {
             await Cluster.PauseAsync();
-            if (service.Root.Leader?.Node is not { } leader)
+            if (service.Group.Leader?.Node is not { } leader)
             {
                 continue;
             }
@@ -242,11 +241,11 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             if (IsWaiting() && !_isRestoringLoss)
             {
                 AllowOpening();
-                await Cluster.TryAsync(new ArchiveClient([service.Backup!], [], static _ => string.Empty).StartEmptyAsync());
+                await Cluster.TryAsync(new ArchiveClient([service.Backup], [], static _ => string.Empty).StartEmptyAsync());
             }
         }
 
-        bool IsWaiting() => service.Root.Leader?.Node?.Configuration.IsAwaitingRestore == true;
+        bool IsWaiting() => service.Group.Leader?.Node?.Configuration.IsAwaitingRestore == true;
     }
 
     /// <summary>Takes backups, which the model judges, and compares replays with them while the faults go on.</summary>
@@ -342,7 +341,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         var lostAt = Cluster.Now;
         service.Deploy();
         var mustWait = _mustWait;
-        await Cluster.UntilAsync(() => service.Root.Leader is not null);
+        await Cluster.UntilAsync(() => service.Group.Leader is not null);
         await Cluster.DelayAsync(OperatorDelay);
         var latest = mustWait ? await TryExportAsync(ArchiveTarget.Latest, Cluster.Bucket.Truth) : null;
         foreach (var key in latest is null ? [] : service.Keys)

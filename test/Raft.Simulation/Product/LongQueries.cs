@@ -5,8 +5,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>
-/// Delays the workers of typed queries, so that commands, snapshot installs, restores and slot moves come between the opening of
-/// a view and its reading. A query must see exactly the state of the revision that it reports.
+/// Delays the workers of typed queries, so that commands, snapshot installs and restores come between the opening of a view and
+/// its reading. A query must see exactly the state of the revision that it reports.
 /// </summary>
 internal sealed class LongQueries(TypedService service)
 {
@@ -20,13 +20,13 @@ internal sealed class LongQueries(TypedService service)
     public QueryWorkers CreateWorkers(Replica replica) =>
         new() { Start = batch => Start(replica, batch), MaxLongPerType = 1, LongReadCost = 8 * 1024 };
 
-    public async Task RunAsync(Func<string, RaftClient> clients)
+    public async Task RunAsync(RaftClient client)
     {
         while (!Cluster.IsHealed && !service.IsClosed)
         {
             var key = _random.Pick<KeyHistory>([.. service.Keys]);
             var count = _random.Pick(1, 3);
-            await Task.WhenAll(Enumerable.Range(0, count).Select(_ => Cluster.TryAsync(AuditAsync(clients(key.Name), key))));
+            await Task.WhenAll(Enumerable.Range(0, count).Select(_ => Cluster.TryAsync(AuditAsync(client, key))));
             await Cluster.DelayAsync(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(3)));
         }
     }

@@ -62,7 +62,7 @@ internal sealed class Permits(TypedService service)
 
         while (true)
         {
-            foreach (var key in service.Keys.Where(key => !AreRepairsPaused && HasFindings(key)))
+            foreach (var key in service.Keys.Where(_ => !AreRepairsPaused && HasFindings()))
             {
                 await service.TrySendAsync(new SetPermit(key.Name, Permit.Good, IsRepair: true));
             }
@@ -74,12 +74,12 @@ internal sealed class Permits(TypedService service)
     public async Task WatchMigrationAsync()
     {
         await Cluster.UntilAsync(() => Grades.Contains(Permit.Unconvertible)
-            && service.DataGroups.Exists(static group => group.Leader?.Node?.Configuration.StateMachineVersion > 0));
+            && service.Group.Leader?.Node?.Configuration.StateMachineVersion > 0);
         Cluster.Report("a migration has begun although a row cannot be converted");
     }
 
-    public bool HasFindings(KeyHistory key) => service.DataGroups.Count > 0 && service.GroupOf(key).Leader is { } leader
-        && service.FindMachine(leader, key)?.Rows.Check?.Findings.ConcernRows == true;
+    public bool HasFindings() => service.Group.Leader is { } leader
+        && TypedService.FindMachine(leader)?.Rows.Check?.Findings.ConcernRows == true;
 
     /// <summary>Sees each committed write once.</summary>
     public void OnWritten(RowWrite write)

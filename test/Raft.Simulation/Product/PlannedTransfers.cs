@@ -21,7 +21,7 @@ internal sealed class PlannedTransfers(TypedService service)
     public async Task CheckAsync()
     {
         var key = service.Keys[0];
-        if (service.GroupOf(key).Leader is not { } leader || service.FindMachine(leader, key) is not { } machine)
+        if (service.Group.Leader is not { } leader || TypedService.FindMachine(leader) is not { } machine)
         {
             return;
         }

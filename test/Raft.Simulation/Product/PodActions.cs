@@ -16,9 +16,9 @@ internal static class PodActions
     public static async Task StallFirstElectionAsync(StepRun run)
     {
         var service = run.Pick(run.Cluster.Services)!;
-        await run.AwaitAsync(() => service.Root.Replicas.Any(static one => one.Node?.Term > 1));
-        if (service.Root.Elections <= 1 && !service.IsRewinding
-            && service.Root.Replicas.FirstOrDefault(static one => one.Node is { Term: > 1, Log.LastIndex: 1 or 2 }) is { } first)
+        await run.AwaitAsync(() => service.Group.Replicas.Any(static one => one.Node?.Term > 1));
+        if (service.Group.Elections <= 1 && !service.IsRewinding
+            && service.Group.Replicas.FirstOrDefault(static one => one.Node is { Term: > 1, Log.LastIndex: 1 or 2 }) is { } first)
         {
             run.Begin($"{first.Id}");
             await ClusterFaults.IsolateAsync(run, [service], first.Id, share: 1);
@@ -35,7 +35,7 @@ internal static class PodActions
         var first = cluster.Servers.Take(FirstServers).ToList();
         return cluster.Members.Count <= FirstServers ? Task.CompletedTask : AloneAsync(run, static _ => true, async service =>
         {
-            var group = service.Root;
+            var group = service.Group;
             if (run.Pick(group.Voters.Where(one => !first.Contains(one.Id) && CanSurvive(one))) is not { } survivor)
             {
                 return;
@@ -43,18 +43,18 @@ internal static class PodActions
 
             // The settings still list the servers with which the group began.
             var outdated = new Configuration([.. first.Select(id => new Server(id, service.ProcessOf(id).Address))]);
-            var rewind = BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
-            service.State.InitialConfiguration = outdated;
+            var rewind = BeginRewind(service, key => service.Peek(survivor, key));
+            service.Hosts.InitialConfiguration = outdated;
             Lose(group, survivor);
             await cluster.DelayAsync(TimeToMeet);
 
-            service.State.InitialConfiguration = outdated;
-            service.State.Processes.ForEach(static process => process.Kill());
+            service.Hosts.InitialConfiguration = outdated;
+            service.Hosts.Processes.ForEach(static process => process.Kill());
             service.Deployment.Pending.Add(survivor.Id);
-            service.State.Processes.FindAll(one => one.Id != survivor.Id).ForEach(static process => process.StartProcess());
+            service.Hosts.Processes.FindAll(one => one.Id != survivor.Id).ForEach(static process => process.StartProcess());
             await cluster.DelayAsync(run.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(8)));
 
-            service.State.InitialConfiguration = Configuration.Empty;
+            service.Hosts.InitialConfiguration = Configuration.Empty;
             service.Deployment.Pending.Remove(survivor.Id);
             group.Accept(survivor.Id);
             RecoverOffline(survivor);
@@ -70,7 +70,7 @@ internal static class PodActions
     public static Task StrikeMajorityAsync(StepRun run) => AloneAsync(run, static _ => true, async service =>
     {
         var cluster = run.Cluster;
-        var group = service.Root;
+        var group = service.Group;
         var survivor = run.Pick(group.Voters)!;
         await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
         if (!CanSurvive(survivor))
@@ -85,7 +85,7 @@ internal static class PodActions
             process.Kill();
             if (run.Random.Chance(0.5))
             {
-                service.State.MountEmptyDisk(replica.Server);
+                service.Hosts.MountEmptyDisk(replica.Server);
             }
             else
             {
@@ -96,7 +96,7 @@ internal static class PodActions
         }
 
         await cluster.DelayAsync(TimeToMeet);
-        var rewind = BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
+        var rewind = BeginRewind(service, key => service.Peek(survivor, key));
         Lose(group, survivor);
         group.Accept(survivor.Id);
         RecoverOffline(survivor);
@@ -111,7 +111,7 @@ internal static class PodActions
     public static Task ReturnVolumesAsync(StepRun run) => AloneAsync(run, static one => one is LedgerService, async service =>
     {
         var cluster = run.Cluster;
-        var group = service.Root;
+        var group = service.Group;
         var survivor = run.Pick(group.Voters)!;
         await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1));
         if (!CanSurvive(survivor))
@@ -119,15 +119,15 @@ internal static class PodActions
             return;
         }
 
-        var rewind = BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
+        var rewind = BeginRewind(service, key => service.Peek(survivor, key));
         service.IsRecovering = true;
-        service.State.Processes.ForEach(static process => process.Kill());
+        service.Hosts.Processes.ForEach(static process => process.Kill());
         group.Accept(survivor.Id);
         RecoverOffline(survivor);
         await run.WaitAsync();
 
         var isolation = ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1));
-        service.State.Processes.ForEach(static process => process.StartProcess());
+        service.Hosts.Processes.ForEach(static process => process.StartProcess());
         await isolation;
         if (FindAbandonedLeader() is not null)
         {
@@ -163,7 +163,7 @@ internal static class PodActions
             if (CommittedConfigurationOf(service)?.IsVoter(server) == true
                 && cluster.Members.Contains(server) && service.Demoted == server)
             {
-                cluster.Report($"a server that the operator has demoted votes again; {service.Root}");
+                cluster.Report($"a server that the operator has demoted votes again; {service.Group}");
             }
 
             await RepeatAsync(index => new AddVoter(server, service.ProcessOf(server).Address) { PreviousIndex = index });
@@ -174,7 +174,7 @@ internal static class PodActions
         async Task RepeatAsync(Func<long, MembershipRequest> create)
         {
             while (!service.Demoted.IsNone
-                && !(service.Root.Leader?.Node is { } leader && cluster.Members.Contains(service.Demoted)
+                && !(service.Group.Leader?.Node is { } leader && cluster.Members.Contains(service.Demoted)
                     && await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(create(leader.ConfigurationIndex)))))
             {
                 await cluster.PauseAsync();
@@ -187,8 +187,8 @@ internal static class PodActions
     {
         var cluster = run.Cluster;
         if (cluster.Plan.Discovery is null
-            || PickService(run, static one => !one.IsPartitioned && Runbook.HasWantedMembers(one)) is not { } service
-            || run.Pick(service.Root.Voters.Where(static one => one.HasKnownLeader)) is not { } removed)
+            || PickService(run, Runbook.HasWantedMembers) is not { } service
+            || run.Pick(service.Group.Voters.Where(static one => one.HasKnownLeader)) is not { } removed)
         {
             return;
         }
@@ -198,7 +198,7 @@ internal static class PodActions
             // A pod counts as restarted until its discovery, which polls the node, has seen a leader.
             var incarnation = removed.Server.IncarnationCount;
             await cluster.UntilAsync(HasNoLeader, TimeToSeeLeader);
-            if (HasNoLeader() || service.Root.HasUnnoticedLoss || service.Root.Leader?.Node is not { } before)
+            if (HasNoLeader() || service.Group.HasUnnoticedLoss || service.Group.Leader?.Node is not { } before)
             {
                 return;
             }
@@ -215,7 +215,7 @@ internal static class PodActions
             await run.WaitAsync();
             if (removed.Server.IncarnationCount == incarnation && CommittedConfigurationOf(service)?.Contains(removed.Id) == true)
             {
-                cluster.Report($"a server that the operator has removed was added again; {service.Root}");
+                cluster.Report($"a server that the operator has removed was added again; {service.Group}");
             }
 
             service.ProcessOf(removed.Id).Kill();
@@ -225,13 +225,11 @@ internal static class PodActions
         bool HasNoLeader() => removed.Node is not { LeaderId.IsNone: false };
     }
 
-    /// <summary>
-    /// Runs an action on an unpartitioned service while no other step runs, because its outcome depends on that.
-    /// </summary>
+    /// <summary>Runs an action on a service while no other step runs, because its outcome depends on that.</summary>
     private static async Task AloneAsync(StepRun run, Func<Service, bool> isSuitable, Func<Service, Task> action)
     {
         var cluster = run.Cluster;
-        if (PickService(run, one => !one.IsPartitioned && isSuitable(one)) is not { } service)
+        if (PickService(run, isSuitable) is not { } service)
         {
             return;
         }
@@ -245,13 +243,13 @@ internal static class PodActions
 
         cluster.IsReserved = false;
 
-        bool IsReady() => !cluster.Coverage.Running.Any() && Runbook.HasWantedMembers(service) && CanBeLost(service.Root);
+        bool IsReady() => !cluster.Coverage.Running.Any() && Runbook.HasWantedMembers(service) && CanBeLost(service.Group);
     }
 
     // A leader that was paused may not know yet that it was deposed.
     private static Configuration? CommittedConfigurationOf(Service service) =>
-        service.Root.Leader?.Node is { } leader && leader.CommitIndex == leader.Log.LastIndex
-        && service.Root.Replicas.All(one => one.Disk.Durable.Term <= leader.Term)
+        service.Group.Leader?.Node is { } leader && leader.CommitIndex == leader.Log.LastIndex
+        && service.Group.Replicas.All(one => one.Disk.Durable.Term <= leader.Term)
             ? leader.Configuration
             : null;
 }

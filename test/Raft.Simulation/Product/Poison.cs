@@ -33,9 +33,6 @@ internal sealed class Poison(TypedService service, EffectKinds kind)
 
         StruckAt = cluster.Now;
         cluster.Coverage.Count("killed by a handler", $"{replica.Id} by {name}");
-
-        // The rules see no step that ends in a crash, but this one may already have confirmed a move to the map.
-        service.ObserveOwnership(replica.Group.Id, replica.Server);
         var process = service.ProcessOf(replica.Id);
         process.Kill();
         cluster.World.Schedule(RestartTime, null, () => service.ProcessOf(replica.Id).StartProcess());

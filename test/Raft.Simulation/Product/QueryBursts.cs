@@ -40,14 +40,14 @@ internal sealed class QueryBursts(LedgerService service)
     public async Task CheckAsync()
     {
         var key = service.Keys[0];
-        var client = service.ClientOf(key);
+        var client = service.Admin;
         if (!_random.Chance(0.4) || !await Cluster.TryAsync(LedgerService.AppendAsync(client, key)))
         {
             return;
         }
 
         Cluster.Coverage.Count("query burst checked");
-        var group = service.GroupOf(key);
+        var group = service.Group;
         var term = group.Leader?.Node?.Term;
         var deadline = Cluster.Now + SlowQuery.Timeout;
         var queries = Start(160, TimeSpan.FromMilliseconds(40));
@@ -65,8 +65,8 @@ internal sealed class QueryBursts(LedgerService service)
             Cluster.Report($"a burst of queries has stalled a write; {longestWrite} in {group}");
         }
 
-        // Partitions move and transfer their leadership by themselves, and the reads are then rightly repeated.
-        var isUndisturbed = service.GroupOf(key) == group && group.Leader?.Node?.Term == term;
+        // After a change of the leader, the reads are rightly repeated.
+        var isUndisturbed = group.Leader?.Node?.Term == term;
         if (isUndisturbed && queries.Count(static query => query.StartedAt.Count > 1) is > 0 and var repeated)
         {
             Cluster.Report($"queued queries ran twice; {repeated} in {group}");

@@ -26,10 +26,9 @@ internal static class RareStates
 
     private static readonly string[] Events =
     [
-        "move committed", "move aborted", "cancelled move committed", "cancelled move aborted", "bootstrap abandoned",
-        "replica moved", "check NoMajority", "check Outvoted", "check Damaged", "source chosen", "state quarantined",
-        "restart after too many repairs", "backup unconfirmed", "old disk returned", "all servers replaced",
-        "abandoned history leads", "abandoned server emptied", "removed server restarted", "slotless partition lost",
+        "check NoMajority", "check Outvoted", "check Damaged", "source chosen", "state quarantined",
+        "restart after too many repairs", "backup unconfirmed", "all servers replaced", "abandoned history leads",
+        "abandoned server emptied", "removed server restarted",
     ];
 
     public static IEnumerable<string> Names => OfNodes.Select(static state => state.Name).Concat(Events);

@@ -55,8 +55,8 @@ internal sealed class Replica
     public TimeSpan DivergedViewAt { get; set; } = TimeSpan.MinValue;
 
     /// <summary>
-    /// The entry before which the running build treats commands differently; null for a correct build. A slot's commands
-    /// have no log index, so they are compared by timestamp, and by term, because a later leader's clock may be behind.
+    /// The entry before which the running build treats commands differently; null for a correct build. Commands are
+    /// compared with it by timestamp, and by term, because a later leader's clock may be behind.
     /// </summary>
     public (LogEntry? Before, JournalIdentity Journal)? Rewrite { get; set; }
 

@@ -1,8 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Partitions;
 using Raft.TestKit.Journal;
-using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Product;
@@ -11,7 +9,7 @@ namespace Raft.Simulation.Product;
 /// The replicas of one Raft group, and the rules for isolating and repairing them. Unlike the library, it knows which have
 /// diverged.
 /// </summary>
-internal sealed class ReplicaGroup(Service service, PartitionedState state, int partition)
+internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
 {
     // Stopping takes only a few messages, but a paused process handles none of them.
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(10);
@@ -27,17 +25,13 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
     public Service Service => service;
 
-    public int Id => partition;
-
-    public string Name => Partition.GroupOf(service.Name, partition);
+    public string Name => service.Name;
 
     public int Elections => _logRules.Elections;
 
-    public bool IsMap => service.IsPartitioned && partition == Partition.MapId;
+    public IEnumerable<Replica> Replicas => hosts.Servers.Select(ReplicaOn);
 
-    public IEnumerable<Replica> Replicas => state.ServersOf(partition).Select(ReplicaOn);
-
-    public Replica? Leader => state.LeaderOf(partition) is { } leader ? ReplicaOn(leader) : null;
+    public Replica? Leader => hosts.Leader is { } leader ? ReplicaOn(leader) : null;
 
     /// <summary>The voters that still have the journal that the leader knows; empty without a leader.</summary>
     public List<Replica> Voters => Leader?.Node is { } leader
@@ -58,7 +52,7 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
     private SimulatedCluster Cluster => service.Cluster;
 
-    public Replica this[ServerId server] => ReplicaOn(state.ServerOf(partition, server));
+    public Replica this[ServerId server] => ReplicaOn(hosts.ServerOf(server));
 
     /// <summary>Returns whether the group needs no operator if a server loses its data now.</summary>
     /// <remarks>

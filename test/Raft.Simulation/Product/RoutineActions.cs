@@ -1,12 +1,10 @@
 using Raft.Backups;
-using Raft.Partitions;
 
 namespace Raft.Simulation.Product;
 
 /// <summary>The operator's actions that must lose nothing, whenever they run.</summary>
 internal static class RoutineActions
 {
-    private const int MaxPartitions = 3;
     private const int MinMembers = 3;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -14,16 +12,8 @@ internal static class RoutineActions
     public static async Task BackUpAsync(StepRun run)
     {
         var cluster = run.Cluster;
-        if (cluster.Services.Exists(static service => service.IsPartitioned) && run.Random.Chance(0.3))
-        {
-            await run.AwaitMoveAsync();
-        }
-
-        if (cluster.Services.FindAll(static service => service.Backup is not null) is [_, ..] services)
-        {
-            run.Begin();
-            await cluster.TryAsync(Archive.WriteAsync(cluster, services, allowsStale: run.Random.Chance(0.3)));
-        }
+        run.Begin();
+        await cluster.TryAsync(Archive.WriteAsync(cluster, cluster.Services, allowsStale: run.Random.Chance(0.3)));
     }
 
     public static async Task VerifyAsync(StepRun run)
@@ -39,8 +29,7 @@ internal static class RoutineActions
     {
         var service = group.Service;
         var start = service.Cluster.Now;
-        using var partition = group == service.Root ? null : service.Partitions!.Connect(service.State.Map, group.Id);
-        var check = await (partition?.Client ?? service.Admin).VerifyReplicasAsync(source, Timeout);
+        var check = await service.Admin.VerifyReplicasAsync(source, Timeout);
         if (check.Replicas.Any(one => one.Outcome == ReplicaOutcome.Agrees && group[one.ServerId].DamagedAt < start))
         {
             service.Cluster.Report($"verify passed a damaged replica; {group.Name}: {check.Summary}");
@@ -53,9 +42,9 @@ internal static class RoutineActions
     public static async Task EraseAsync(StepRun run)
     {
         var service = run.Pick(run.Cluster.Services)!;
-        var group = service.Backup ?? new UnpartitionedBackup(run.Cluster.World.System, service.Name, () => service.Admin);
+        var client = new BackupClient([service.Backup]);
         run.Begin(service.Name);
-        if (await run.Cluster.TryAsync(new BackupClient([group]).EraseDeletedAsync(new() { RetryTimeout = 2 * Timeout })))
+        if (await run.Cluster.TryAsync(client.EraseDeletedAsync(new() { RetryTimeout = 2 * Timeout })))
         {
             run.Cluster.Coverage.Count("erased");
         }
@@ -66,45 +55,6 @@ internal static class RoutineActions
         var service = run.Pick(run.Cluster.Services)!;
         run.Begin(service.Name);
         await run.Cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(new TransferLeadership(run.Pick(run.Cluster.Members))));
-    }
-
-    public static async Task SplitAsync(StepRun run)
-    {
-        if (run.Pick(Reshapable(run).Where(static one => one.DataGroups.Count is > 0 and < MaxPartitions)) is { } service)
-        {
-            await ReshapeAsync(run, service, service.Partitions!.SplitAsync(run.Pick(service.DataGroups)!.Id));
-        }
-    }
-
-    public static async Task MergeAsync(StepRun run)
-    {
-        if (run.Pick(Reshapable(run).Where(static one => one.DataGroups.Count > 1)) is { } service)
-        {
-            var from = run.Pick(service.DataGroups)!;
-            var into = run.Pick(service.DataGroups.Except([from]))!;
-            await ReshapeAsync(run, service, service.Partitions!.MergeAsync(from.Id, into.Id));
-        }
-    }
-
-    public static async Task CancelAsync(StepRun run)
-    {
-        await run.AwaitMoveAsync();
-        if (run.Pick(Reshapable(run).Where(static one => one.State.Map.Reshaping is not null)) is { } service)
-        {
-            await ReshapeAsync(run, service, service.Partitions!.CancelReshapingAsync());
-        }
-    }
-
-    public static async Task DrainAsync(StepRun run)
-    {
-        if (run.Pick(run.Cluster.Services)!.Partitions is { } partitions)
-        {
-            var server = run.PickServer().Value;
-            run.Begin(server);
-            await run.Cluster.TryAsync(partitions.SetUseAsync(server, run.Random.Pick(ServerUse.None, ServerUse.NoLeaders)));
-            await run.WaitAsync();
-            await run.Cluster.TryAsync(partitions.SetUseAsync(server, ServerUse.Full));
-        }
     }
 
     public static async Task ReplaceAsync(StepRun run)
@@ -156,8 +106,7 @@ internal static class RoutineActions
         {
             foreach (var replica in cluster.Groups.Select(group => group[server]).Where(static one => one.Server.IsUp))
             {
-                replica.Group.Service.State.NetworkOf(replica.Group.Id)
-                    .Tell(replica.Server.Incarnation!, new Shutdown(), ActorRefs.Nobody);
+                replica.Group.Service.Hosts.Network.Tell(replica.Server.Incarnation!, new Shutdown(), ActorRefs.Nobody);
             }
 
             await cluster.DelayAsync(TimeSpan.FromSeconds(run.Random.Fraction()));
@@ -189,18 +138,6 @@ internal static class RoutineActions
             cluster.Kill(members[^1]);
             cluster.Start(members[^1]);
             await AwaitMembersAsync(run);
-        }
-    }
-
-    private static IEnumerable<Service> Reshapable(StepRun run) =>
-        run.Cluster.Services.Where(static service => service is { IsPartitioned: true, IsDurable: false });
-
-    private static async Task ReshapeAsync(StepRun run, Service service, Task request)
-    {
-        run.Begin(service.Name);
-        if (await run.Cluster.TryAsync(request))
-        {
-            await run.Cluster.UntilAsync(() => service.State.Map is { Reshaping: null, Move: null }, Timeout);
         }
     }
 

@@ -1,12 +1,9 @@
-using Raft.Partitions;
-
 namespace Raft.Simulation.Product;
 
 /// <summary>What the operator keeps doing for a service: changes its members as planned, and responds to its alarms.</summary>
 internal static class Runbook
 {
-    public static bool HasWantedMembers(Service service) =>
-        service.State.HasFullMembership(Partition.MapId, service.Cluster.Members.Select(static member => member.Value));
+    public static bool HasWantedMembers(Service service) => service.Hosts.HasFullMembership(service.Cluster.Members);
 
     public static async Task ChangeMembersAsync(Service service)
     {
@@ -14,7 +11,7 @@ internal static class Runbook
         while (true)
         {
             await cluster.PauseAsync();
-            if (service.Root.Leader?.Node is not { CommitIndex: > 1 } leader)
+            if (service.Group.Leader?.Node is not { CommitIndex: > 1 } leader)
             {
                 continue;
             }
@@ -27,23 +24,14 @@ internal static class Runbook
             }
 
             // The first servers may all have been replaced, and must not bootstrap again when they lose their disks.
-            service.State.InitialConfiguration = Configuration.Empty;
+            service.Hosts.InitialConfiguration = Configuration.Empty;
             if (!service.IsRecovering)
             {
                 EmptyAbandoned(service);
             }
 
-            // A partition that was reset waits for enough servers that are not being drained.
-            var lacksServers = service.State.Map.Partitions.Any(static one => one is { IsReset: true, Wanted: [] });
-            if (NextChange(service, leader.Configuration) is { } change
-                && (!service.IsRecovering || (lacksServers && change is AddVoter)))
+            if (!service.IsRecovering && NextChange(service, leader.Configuration) is { } change)
             {
-                if (change is RemoveServer removal
-                    && service.State.Map.FindServer(removal.Server.Value) is { Use: not ServerUse.None })
-                {
-                    await cluster.TryAsync(service.Partitions!.SetUseAsync(removal.Server.Value, ServerUse.None));
-                }
-
                 var conditional = change with { PreviousIndex = leader.ConfigurationIndex };
                 await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(conditional));
             }
@@ -56,20 +44,12 @@ internal static class Runbook
         while (true)
         {
             await cluster.DelayAsync(TimeSpan.FromSeconds(2));
-            var members = service.State.Map.Servers.Where(server => cluster.Members.Contains(new ServerId(server.Id)));
-            foreach (var drained in members.Where(static server => server.Use != ServerUse.Full))
-            {
-                await cluster.TryAsync(service.Partitions!.SetUseAsync(drained.Id, ServerUse.Full));
-            }
-
+            var group = service.Group;
             RestartRemoved(service);
-            foreach (var group in service.Groups)
-            {
-                RestartSuspended(group);
-                AcceptReplays(group);
-                EmptyDamagedOutsiders(group);
-                await ChooseSourceAsync(group);
-            }
+            RestartSuspended(group);
+            AcceptReplays(group);
+            EmptyDamagedOutsiders(group);
+            await ChooseSourceAsync(group);
         }
     }
 
@@ -97,8 +77,8 @@ internal static class Runbook
     /// </summary>
     private static void EmptyAbandoned(Service service)
     {
-        var verdict = service.Deployment.ReportOf(service.Root.Leader!.Id)?.OtherHistory ?? string.Empty;
-        foreach (var replica in service.Root.Replicas.Where(static one => one.IsAbandoned).ToList())
+        var verdict = service.Deployment.ReportOf(service.Group.Leader!.Id)?.OtherHistory ?? string.Empty;
+        foreach (var replica in service.Group.Replicas.Where(static one => one.IsAbandoned).ToList())
         {
             if (replica.Node?.BrokenSafety is not null
                 || verdict.StartsWith($"{replica.Id} has entries", StringComparison.Ordinal))
@@ -106,7 +86,7 @@ internal static class Runbook
                 service.Cluster.Coverage.Count("abandoned server emptied", $"{replica.Id}");
                 var process = service.ProcessOf(replica.Id);
                 process.Kill();
-                service.State.MountEmptyDisk(replica.Server);
+                service.Hosts.MountEmptyDisk(replica.Server);
                 process.StartProcess();
             }
         }
@@ -115,12 +95,12 @@ internal static class Runbook
     // Discovery does not add a server again that has been running since before its removal.
     private static void RestartRemoved(Service service)
     {
-        if (service.Cluster.Plan.Discovery is null || service.Root.Leader?.Node is not { } leader)
+        if (service.Cluster.Plan.Discovery is null || service.Group.Leader?.Node is not { } leader)
         {
             return;
         }
 
-        foreach (var replica in service.Cluster.Members.Select(member => service.Root[member]))
+        foreach (var replica in service.Cluster.Members.Select(member => service.Group[member]))
         {
             if (!leader.Configuration.Contains(replica.Id) && replica.HasKnownLeader)
             {
@@ -164,7 +144,7 @@ internal static class Runbook
             if (group.Leader?.Node is { } leader && !leader.Configuration.Contains(replica.Id))
             {
                 replica.Cluster.Kill(replica.Id);
-                group.Service.State.MountEmptyDisk(replica.Server);
+                group.Service.Hosts.MountEmptyDisk(replica.Server);
                 replica.Cluster.Start(replica.Id);
             }
         }

@@ -2,7 +2,7 @@ namespace Raft.Simulation.Product;
 
 /// <summary>
 /// Checks that no write follows a later write of the same sender in a key's list. Writes are numbered in the order sent. The
-/// lists are part of the replicated state, so the rule also holds across restores, recoveries and slot moves.
+/// lists are part of the replicated state, so the rule also holds across restores and recoveries.
 /// </summary>
 internal sealed class SenderOrder(SimulatedCluster cluster)
 {

@@ -1,13 +1,10 @@
-using System.Globalization;
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Backups;
 using Raft.Locks;
-using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Simulation.Clients;
 using Raft.TestKit.Journal;
-using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -62,12 +59,12 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public List<Service> Services { get; } = [];
 
-    /// <summary>The services of another cluster, whose archives an operator restores by mistake.</summary>
-    public List<Service> ForeignServices { get; } = [];
+    /// <summary>A service of another cluster, whose archive an operator restores by mistake; null until then.</summary>
+    public Service? ForeignService { get; set; }
 
     public List<Archive> Archives { get; } = [];
 
-    public IEnumerable<ReplicaGroup> Groups => Services.SelectMany(static service => service.Groups);
+    public IEnumerable<ReplicaGroup> Groups => Services.Select(static service => service.Group);
 
     public List<string> Violations { get; } = [];
 
@@ -85,10 +82,8 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public override IActorRef Resolve(IActorRefProvider provider, string address, string name)
     {
-        var parts = name.Split(".p");
-        var service = Services.Concat(ForeignServices).First(one => ServerPath.NameOf(one.Name) == parts[0]);
-        var partition = parts is [_, var id] ? int.Parse(id, CultureInfo.InvariantCulture) : Partition.MapId;
-        return service.State.Connect(default, partition, address);
+        var service = Services.Find(one => ServerPath.NameOf(one.Name) == name) ?? ForeignService!;
+        return service.Hosts.Connect(default, address);
     }
 
     public List<SimulatedProcess> ProcessesOf(ServerId server) => Services.ConvertAll(service => service.ProcessOf(server));

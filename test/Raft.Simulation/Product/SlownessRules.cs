@@ -14,7 +14,7 @@ internal sealed class SlownessRules(Service service)
 
     private SimulatedCluster Cluster => service.Cluster;
 
-    private ReplicaGroup Group => service.Root;
+    private ReplicaGroup Group => service.Group;
 
     public static List<SimulatedDisk> SlowDown(
         IEnumerable<ReplicaGroup> groups, ImmutableArray<(ServerId Server, TimeSpan Sync)> times)
@@ -24,16 +24,16 @@ internal sealed class SlownessRules(Service service)
         return disks.ConvertAll(static slow => slow.Disk);
     }
 
-    /// <summary>Checks that every group replaces a leader, that writes complete, and that the verdict names the disks.</summary>
+    /// <summary>Checks that the group replaces a leader, that writes complete, and that the verdict names the disks.</summary>
     public async Task CheckDisksAsync(ImmutableArray<(ServerId Server, TimeSpan Sync)> times)
     {
-        var disks = SlowDown(service.Groups, times);
+        var disks = SlowDown([Group], times);
         var killed = Group.Leader!.Id;
         service.ProcessOf(killed).Kill();
-        await Cluster.UntilAsync(() => service.Groups.TrueForAll(HasCommitted), FailoverTime);
-        if (service.Groups.Find(static group => !HasCommitted(group)) is { } leaderless)
+        await Cluster.UntilAsync(() => HasCommitted(Group), FailoverTime);
+        if (!HasCommitted(Group))
         {
-            Cluster.Report($"liveness: slow disks elect no leader; {string.Join(' ', times)}; {leaderless}");
+            Cluster.Report($"liveness: slow disks elect no leader; {string.Join(' ', times)}; {Group}");
             return;
         }
 
@@ -85,7 +85,7 @@ internal sealed class SlownessRules(Service service)
             return;
         }
 
-        var health = await service.Deployment.SurveyAsync(Group, slow.Id);
+        var health = await service.Deployment.SurveyAsync(slow.Id);
         var isNamed = health.Problem?.Contains($"{slow.Id} is slow: its disk", StringComparison.Ordinal) == true;
         if (!isNamed && health.OtherHistory is null)
         {

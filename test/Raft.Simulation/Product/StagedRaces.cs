@@ -24,7 +24,7 @@ internal static class StagedRaces
         var cluster = run.Cluster;
         var service = (LedgerService)exporter.Group.Service;
         await run.AwaitAsync(IsDivergedLeader);
-        if (service.Backup is null || !IsDivergedLeader())
+        if (!IsDivergedLeader())
         {
             return;
         }
@@ -33,7 +33,7 @@ internal static class StagedRaces
         var backup = cluster.TryAsync(Archive.WriteAsync(cluster, [service]));
         await PollAsync(cluster, () => exporter.DivergedViewAt > startedAt);
         await cluster.DelayAsync(run.Random.Between(TimeSpan.Zero, 3 * cluster.Plan.Group.Network.MaxDelay));
-        if (cluster.Plan.FragileServers == 1 && !cluster.IsHealed && service.Groups.TrueForAll(one => one.CanLose(exporter.Id)))
+        if (cluster.Plan.FragileServers == 1 && !cluster.IsHealed && service.Group.CanLose(exporter.Id))
         {
             service.ProcessOf(exporter.Id).LoseDisk();
             cluster.Start(exporter.Id);

@@ -39,10 +39,6 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("verify", IsFault: false, RoutineActions.VerifyAsync),
         new("erase", IsFault: false, RoutineActions.EraseAsync),
         new("transfer", IsFault: false, RoutineActions.TransferAsync),
-        new("split", IsFault: false, RoutineActions.SplitAsync),
-        new("merge", IsFault: false, RoutineActions.MergeAsync),
-        new("cancel", IsFault: false, RoutineActions.CancelAsync),
-        new("drain", IsFault: false, RoutineActions.DrainAsync),
         new("replace", IsFault: false, RoutineActions.ReplaceAsync),
         new("scale", IsFault: false, RoutineActions.ScaleAsync),
         new("deploy", IsFault: false, RoutineActions.DeployAsync),
@@ -63,17 +59,14 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("volumes return", IsFault: false, PodActions.ReturnVolumesAsync),
         new("demote", IsFault: false, PodActions.DemoteAsync),
         new("remove", IsFault: false, PodActions.RemoveAsync),
-        new("reset", IsFault: false, RecoveryActions.ResetAsync),
-        new("rebuild", IsFault: false, RecoveryActions.RebuildMapAsync),
-        new("recover map", IsFault: false, RecoveryActions.RecoverMapAsync),
     ];
 
     // These may lose the state that records an epoch. The next one then begins at the clock, which must not have gone back
     // (docs/operations/troubleshooting.md, After a rewind).
     private static readonly ImmutableArray<string> MayLoseEpoch =
     [
-        "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "reset", "rebuild",
-        "recover map", "archived loss",
+        "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "archived loss",
+        .. RetiredDraws.RecoverySteps,
     ];
 
     // Until then the groups are still bootstrapping, and most steps would find nothing to act on.
@@ -87,21 +80,23 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     public static Schedule DrawSchedule(ulong seed, TimeSpan duration)
     {
         var steps = new List<Step>();
-        var isTyped = ClusterPlan.Draw(seed).Features is [("typed", _)];
+        var isTyped = ClusterPlan.Draw(seed).Features is ["typed"];
         var isArchived = ClusterPlan.Draw(seed).IsArchived;
         var stepsClocks = SeededRandom.Stream(seed, "clocks").Chance(isTyped ? 0.4 : 0.15);
-        foreach (var kind in Kinds.Where(kind => isTyped || !stepsClocks || !MayLoseEpoch.Contains(kind.Name)))
+        var kinds = Kinds.Select(static kind => (kind.Name, Kind: kind)).Concat(RetiredDraws.Steps);
+        foreach (var (name, kind) in kinds.Where(named => isTyped || !stepsClocks || !MayLoseEpoch.Contains(named.Name)))
         {
-            var random = SeededRandom.Stream(seed, $"step {kind.Name}");
-            var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence" or "damaged row" or "burst" or "release";
-            var isDrawn = kind.Name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
-            if (kind.Name is "bad bucket" or "archive restore" or "archived loss")
+            var random = SeededRandom.Stream(seed, $"step {name}");
+            var isCommon = name is "backup" or "divergence" or "damaged row" or "burst" or "release"
+                || RetiredDraws.CommonSteps.Contains(name);
+            var isDrawn = name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
+            if (name is "bad bucket" or "archive restore" or "archived loss")
             {
                 isDrawn = isArchived && random.Chance(0.6);
             }
 
             var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));
-            var first = kind.Name == "slow start" ? TimeSpan.FromSeconds(1) : FirstAt + random.Around(interval);
+            var first = name == "slow start" ? TimeSpan.FromSeconds(1) : FirstAt + random.Around(interval);
             for (var at = first; isDrawn && at < duration; at += random.Around(interval))
             {
                 steps.Add(new Step(kind, random.NextBits()) { Kind = kind.Name, At = at });
@@ -124,12 +119,7 @@ internal sealed class StepRun(SimulatedCluster cluster, Step step)
 
     public async Task RunAsync()
     {
-        // The phases of a slot move are short, so some faults wait for the next one.
-        if (step.Action.IsFault && cluster.Services.Exists(static one => one.IsPartitioned) && Random.Chance(0.3))
-        {
-            await AwaitMoveAsync();
-        }
-        else if (step.Action.IsFault && Random.Chance(0.25))
+        if (step.Action.IsFault && Random.Chance(0.25))
         {
             await AwaitRareStateAsync();
         }
@@ -173,13 +163,6 @@ internal sealed class StepRun(SimulatedCluster cluster, Step step)
     public TimeSpan PickDuration() => Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(Random.Pick(1, 4, 8)));
 
     public Task WaitAsync() => cluster.DelayAsync(PickDuration());
-
-    /// <summary>Waits for some seconds at most, until slots are moving.</summary>
-    public Task AwaitMoveAsync()
-    {
-        bool? decision = Random.Chance(0.5) ? true : null;
-        return AwaitAsync(() => cluster.Services.Exists(one => one.State.Map.Move is { } move && move.IsCommitted == decision));
-    }
 
     /// <summary>Waits for some seconds at most, until a condition holds that may last only for milliseconds.</summary>
     public async Task AwaitAsync(Func<bool> condition)

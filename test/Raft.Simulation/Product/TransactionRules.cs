@@ -1,7 +1,6 @@
 using System.Data;
 using System.Text.Json;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Partitions.StateMachine;
 using Raft.Tables.Formats;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;
@@ -24,9 +23,11 @@ internal sealed class TransactionRules(TypedService service)
 
     private static readonly byte[] FolderPrefix = RowKeys.TablePrefix(TypedService.FolderTable);
 
-    private readonly Dictionary<int, SerialExecution> _serialByPartition = [];
-    private readonly Dictionary<(int Partition, TransactionId Id), int> _rejectionsInARow = [];
-    private readonly Dictionary<Replica, (TransactionId Head, string State)> _lastApplied = [];
+    private readonly SerialExecution _serial = new(
+        failure => service.Cluster.Report($"{failure.Rule}; {service.Name}: {failure.Location}: {failure.Differences[0]}"));
+
+    private readonly Dictionary<TransactionId, int> _rejectionsInARow = [];
+    private readonly Dictionary<Replica, (TransactionId Head, long LastNumber)> _lastApplied = [];
     private readonly HashSet<(ReplicaGroup Group, TransactionId Id)> _inspected = [];
     private readonly Dictionary<long, long> _writesByRun = [];
     private readonly HashSet<string> _failures = [];
@@ -37,12 +38,7 @@ internal sealed class TransactionRules(TypedService service)
     public static AnyFolder ReadFolder(ReadOnlyMemory<byte> row) =>
         JsonSerializer.Deserialize<AnyFolder>(RowValue.Decode(row).Json.Span)!;
 
-    public ITransactionObserver CreateObserver(Replica replica)
-    {
-        _serialByPartition.TryAdd(replica.Group.Id, new SerialExecution(
-            failure => Cluster.Report($"{failure.Rule}; {replica.Group.Name}: {failure.Location}: {failure.Differences[0]}")));
-        return new Observer(this, service.Effects, replica, _serialByPartition[replica.Group.Id]);
-    }
+    public ITransactionObserver CreateObserver(Replica replica) => new Observer(this, service.Effects, replica, _serial);
 
     public void OnAcknowledged(long write, Receipt receipt, TimeSpan start)
     {
@@ -67,15 +63,10 @@ internal sealed class TransactionRules(TypedService service)
         Require(id.Term != predecessor.Term || id.Counter > predecessor.Counter, "a leader has reused a transaction ID");
         if (_lastApplied.TryGetValue(replica, out var last) && last.Head == predecessor)
         {
-            Require(last.State == DescribeState(replica, machine), "an epoch or a slot move has not ended the chain");
+            // Apart from transactions, only an epoch changes this number.
+            Require(last.LastNumber == machine.Rows.Header.LastNumber, "an epoch has not ended the chain");
         }
     }
-
-    /// <summary>Describes the part of the state that entries other than transactions change.</summary>
-    private string DescribeState(Replica replica, TypedStateMachine machine) =>
-        replica.Server.StateMachine is PartitionMachine partition
-            ? string.Concat(service.Keys.Select(key => partition.Serves(Service.SlotOf(key))))
-            : $"{machine.Rows.Header.LastNumber}";
 
     private void CheckSchedules(Replica replica, TypedStateMachine machine, TransactionRecord transaction)
     {
@@ -95,7 +86,7 @@ internal sealed class TransactionRules(TypedService service)
 
     private void OnApplied(Replica replica, TypedStateMachine machine, TransactionRecord transaction)
     {
-        _lastApplied[replica] = (transaction.Id, DescribeState(replica, machine));
+        _lastApplied[replica] = (transaction.Id, machine.Rows.Header.LastNumber);
         if (!_inspected.Add((replica.Group, transaction.Id)))
         {
             return;
@@ -161,10 +152,10 @@ internal sealed class TransactionRules(TypedService service)
     }
 
     /// <summary>A leader cannot foresee the end of a session. Any other rejection must follow from such a one.</summary>
-    private void OnRejected(int partition, TransactionRecord transaction, IRaftReply response)
+    private void OnRejected(TransactionRecord transaction, IRaftReply response)
     {
-        var inARow = 1 + _rejectionsInARow.GetValueOrDefault((partition, transaction.Predecessor));
-        if (_rejectionsInARow.TryAdd((partition, transaction.Id), inARow))
+        var inARow = 1 + _rejectionsInARow.GetValueOrDefault(transaction.Predecessor);
+        if (_rejectionsInARow.TryAdd(transaction.Id, inARow))
         {
             Cluster.Coverage.Add("transaction rejected");
         }
@@ -208,7 +199,6 @@ internal sealed class TransactionRules(TypedService service)
             rules.OnApplied(replica, machine, transaction);
         }
 
-        public void OnRejected(TransactionRecord transaction, IRaftReply response) =>
-            rules.OnRejected(replica.Group.Id, transaction, response);
+        public void OnRejected(TransactionRecord transaction, IRaftReply response) => rules.OnRejected(transaction, response);
     }
 }

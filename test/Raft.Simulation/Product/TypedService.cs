@@ -1,6 +1,5 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Partitions.Messages;
 using Raft.Tables;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;
@@ -11,7 +10,7 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>A typed state machine with tables, timers, a watch and an outbox, in several releases.</summary>
-internal sealed class TypedService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
+internal sealed class TypedService(SimulatedCluster cluster, string name) : Service(cluster, name)
 {
     public const string FolderTable = nameof(Drawer<>.Folders);
 
@@ -26,8 +25,9 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
 
     private static readonly Type[] SecondTypes = [.. FirstTypes, typeof(AppendLabelled)];
 
-    private readonly List<Func<string, RaftClient>> _clients = [];
+    private readonly List<RaftClient> _clients = [];
     private readonly long _maxOutboxBytes = SeededRandom.Stream(cluster.World.Seed, "outbox").Pick(5_000, 1 << 20, 1 << 20);
+    private readonly SeededRandom _pipelineRandom = SeededRandom.Stream(cluster.World.Seed, "pipeline");
     private long[] _watched = [];
     private long _lastRun;
 
@@ -72,17 +72,14 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     private TransactionRules Transactions => field ??= new TransactionRules(this);
 
     /// <summary>Returns the types that the clients and the network must know.</summary>
-    public static Type[] TypesFor(ClusterPlan plan) => plan.Features.Any(static one => one.Name == "typed") ? SecondTypes : [];
+    public static Type[] TypesFor(ClusterPlan plan) => plan.Features.Contains("typed") ? SecondTypes : [];
 
     public long NextRun() => ++_lastRun;
 
-    public ReadOnlyMemory<byte> ExtensionsOf(KeyHistory key) => IsPartitioned ? SlotEnvelope.Wrap(SlotOf(key), []) : default;
+    /// <summary>Returns a replica's state machine; null until its process has created one.</summary>
+    public static TypedStateMachine? FindMachine(Replica replica) => replica.Server.StateMachine as TypedStateMachine;
 
-    /// <summary>Returns the state machine with a key's rows; null if the replica does not serve the key.</summary>
-    public TypedStateMachine? FindMachine(Replica replica, KeyHistory key) =>
-        ITypedSlots.Of(replica.Server.StateMachine)?.FindTarget(ExtensionsOf(key).Span)?.Machine;
-
-    public override long[] Peek(Replica replica, KeyHistory key) => [.. ReadFolder(FindMachine(replica, key), key).Writes];
+    public override long[] Peek(Replica replica, KeyHistory key) => [.. ReadFolder(FindMachine(replica), key).Writes];
 
     public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>
         [.. ReadFolder((TypedStateMachine)Load(blocks), key).Writes];
@@ -108,7 +105,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     public Task AppendAsync(int caller, KeyHistory key) => AppendAsync(key, write =>
     {
         Order.OnSent(write, caller);
-        var client = _clients[caller](key.Name);
+        var client = _clients[caller];
         return Release == 0 || Random.Chance(0.7)
             ? client.ApplyAsync(new AppendWrite(key.Name, write))
             : client.ApplyAsync(new AppendLabelled(key.Name, write, $"label {write}"), TimeSpan.FromSeconds(2));
@@ -122,7 +119,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
             return;
         }
 
-        var call = _clients[0](key.Name).ApplyAsync(new ReplyToMemo(key.Name, write), TimeSpan.FromSeconds(2));
+        var call = _clients[0].ApplyAsync(new ReplyToMemo(key.Name, write), TimeSpan.FromSeconds(2));
         await CountAsync(call);
         if (call.Exception?.InnerException is RaftRequestException { Failure: OutboxFull full }
             && full.Bytes < 2 * _maxOutboxBytes)
@@ -132,51 +129,49 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     }
 
     public Task<bool> TrySendAsync(SetPermit command) =>
-        Cluster.TryAsync(_clients[0](command.Key).ApplyAsync(command, TimeSpan.FromSeconds(2)));
+        Cluster.TryAsync(_clients[0].ApplyAsync(command, TimeSpan.FromSeconds(2)));
 
     /// <summary>Makes a call unless the operator keeps the clients away, and returns whether it succeeded.</summary>
     public async Task<bool> TryCallAsync(Func<Task> call) => !IsClosed && await CountAsync(call());
 
     public override string? FindUnfinished()
     {
-        if (DataGroups.Exists(static group => TargetsOf(group.Leader!).Any(static one => one.Machine.Rows.Outbox.Count > 0)))
+        var leader = Group.Leader!;
+        if (FindMachine(leader) is not { Rows.Outbox.Count: 0 } machine)
         {
             return $"an outbox is not delivered; {Name}";
         }
 
         foreach (var key in Keys)
         {
-            var leader = GroupOf(key).Leader!;
             if (Peek(leader, key).FirstOrDefault(write => !Deliveries.IsSettled(write)) is not 0 and var missing)
             {
                 return $"a message was lost; write {missing} of {key.Name}";
             }
 
-            if (FindMachine(leader, key) is not { } machine
-                || ReadFolder(machine, key).Timers.Exists(timer => Effects.IsAwaited(timer, leader, machine.Rows)))
+            if (ReadFolder(machine, key).Timers.Exists(timer => Effects.IsAwaited(timer, leader, machine.Rows)))
             {
                 return $"a timer has not fired; {key.Name}";
             }
-
-            if (machine.Rows.Sizes.HasTableRows && machine.Rows.Check is { Stamp.IsVerified: false } or { Bytes: > 0 })
-            {
-                return $"a data check has not ended; {key.Name}: {machine.Rows.Check.Findings.Example}";
-            }
-
-            if (machine.Schema.Tables.Find(table => !IsBackfilled(machine.Rows.Store, table)) is { } table)
-            {
-                return $"a backfill has not ended; {table.Name} of {key.Name}";
-            }
-
-            if (TableAudit.FindMismatch(machine, key.Name) is { } mismatch)
-            {
-                return $"{mismatch.Rule}; {mismatch.Differences[0]}";
-            }
         }
 
-        var watched = FindMachine(GroupOf(Keys[0]).Leader!, Keys[0])!;
-        return ReadFolder(watched, Keys[0]).Writes.SequenceEqual(_watched)
-            ? Payments.FindUnfinished(watched) ?? Readings.FindUnfinished(watched)
+        if (machine.Rows.Sizes.HasTableRows && machine.Rows.Check is { Stamp.IsVerified: false } or { Bytes: > 0 })
+        {
+            return $"a data check has not ended; {Name}: {machine.Rows.Check.Findings.Example}";
+        }
+
+        if (machine.Schema.Tables.Find(table => !IsBackfilled(machine.Rows.Store, table)) is { } unfinished)
+        {
+            return $"a backfill has not ended; {unfinished.Name} of {Name}";
+        }
+
+        if (TableAudit.FindMismatch(machine, Name) is { } mismatch)
+        {
+            return $"{mismatch.Rule}; {mismatch.Differences[0]}";
+        }
+
+        return ReadFolder(machine, Keys[0]).Writes.SequenceEqual(_watched)
+            ? Payments.FindUnfinished(machine) ?? Readings.FindUnfinished(machine)
             : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
     }
 
@@ -230,12 +225,12 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         Cluster.Spawn(Permits.RunAsync);
         Cluster.Spawn(Permits.WatchMigrationAsync);
         Cluster.Spawn(() => RepeatAsync(() => WatchAsync(Keys[0])));
-        Cluster.Spawn(() => RepeatAsync(() => Payments.FollowAsync(_clients[1](Keys[0].Name))));
-        Cluster.Spawn(() => Payments.RunAsync(_clients[0](Keys[0].Name), _clients[1](Keys[0].Name)));
+        Cluster.Spawn(() => RepeatAsync(() => Payments.FollowAsync(_clients[1])));
+        Cluster.Spawn(() => Payments.RunAsync(_clients[0], _clients[1]));
         if (Cluster.Plan.HasWideWorkload)
         {
-            Cluster.Spawn(() => Readings.RunAsync(_clients[0](Keys[0].Name)));
-            Cluster.Spawn(() => RepeatAsync(() => Readings.WatchAsync(_clients[1](Keys[0].Name))));
+            Cluster.Spawn(() => Readings.RunAsync(_clients[0]));
+            Cluster.Spawn(() => RepeatAsync(() => Readings.WatchAsync(_clients[1])));
         }
 
         async Task RepeatAsync(Func<Task> watch)
@@ -247,13 +242,23 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
         }
     }
 
+    // A restore's last entry and the start of a transfer are short, so the callers would rarely have commands in flight then.
+    protected override void OnRequest(Incarnation receiver, IRaftRequest request)
+    {
+        if (Cluster.Plan.IsPipelined && !Cluster.IsHealed && request is CompleteRestore or TransferLeadership
+            && Group.Leader is { } leader && leader.Server.Incarnation == receiver)
+        {
+            TypedSteps.Pipeline(this, leader, _pipelineRandom);
+        }
+    }
+
     protected override async Task<bool> CallAsync(int caller)
     {
         var key = Random.Pick<KeyHistory>([.. Keys]);
         if (Random.Chance(0.3))
         {
             var start = Cluster.Now;
-            key.Observe(await _clients[caller](key.Name).ReadAsync(new GetWrites(key.Name)), start, "a read");
+            key.Observe(await _clients[caller].ReadAsync(new GetWrites(key.Name)), start, "a read");
             return false;
         }
 
@@ -264,9 +269,6 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     protected override object QueryOf(KeyHistory key) => new GetWrites(key.Name);
 
     protected override long[] Decode(object result) => (long[])result;
-
-    private static IEnumerable<TransactionTarget> TargetsOf(Replica replica) =>
-        ITypedSlots.Of(replica.Server.StateMachine)?.Targets ?? [];
 
     private static int DrawFirstRelease(SimulatedCluster cluster) =>
         SeededRandom.Stream(cluster.World.Seed, "first release").Pick(0, 0, 1, 2);
@@ -289,7 +291,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name, int pa
     /// <summary>Reads a key, and follows its changes until the watch reports that it cannot continue.</summary>
     private async Task WatchAsync(KeyHistory key)
     {
-        var client = _clients[0](key.Name);
+        var client = _clients[0];
         (_watched, var revision) = await client.ReadWithRevisionAsync(new GetWrites(key.Name));
         while (true)
         {

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using Raft.Partitions.Messages;
 using Raft.Tables.Rows;
 using Raft.TestKit.Network;
+using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
@@ -51,14 +51,14 @@ internal static class TypedSteps
     /// <summary>Flips a bit in a row for a while, mostly on a leader. It prefers a digit, which leaves the JSON valid.</summary>
     public static async Task DamageRowAsync(StepRun run)
     {
-        if (PickTarget(run) is not var (service, key, leader))
+        if (PickTarget(run) is not var (_, _, leader))
         {
             return;
         }
 
         var replica = run.Random.Chance(0.7) ? leader : run.Pick(leader.Group.Voters);
         if (replica is not { IsIntact: true } || !replica.Group.CanLose(replica.Id)
-            || service.FindMachine(replica, key)?.Rows.Store is not { Bytes: > 0 } store)
+            || TypedService.FindMachine(replica)?.Rows.Store is not { Bytes: > 0 } store)
         {
             return;
         }
@@ -126,7 +126,7 @@ internal static class TypedSteps
             await run.Cluster.TryAsync(service.AppendAsync(key, async write =>
             {
                 var command = new AppendWrite(key.Name, write);
-                var apply = new Apply(command) { Session = session, Extensions = service.ExtensionsOf(key) };
+                var apply = new Apply(command) { Session = session };
                 var responses = await Task.WhenAll(Enumerable.Range(0, isRepeated ? 2 : 1).Select(_ => AskAsync(leader, apply)));
                 response = responses[0];
                 return ToReceipt(response, isRepeated);
@@ -139,13 +139,12 @@ internal static class TypedSteps
     public static async Task InterruptBackfillAsync(TypedService service, Replica leader)
     {
         var random = service.HandlerRandom;
-        if (service.Cluster.IsHealed || service.IsClosed || service.DataGroups.Count == 0 || random.Chance(0.5)
-            || service.Keys.Find(key => service.GroupOf(key) == leader.Group) is not { } key)
+        if (service.Cluster.IsHealed || service.IsClosed || random.Chance(0.5) || service.Group != leader.Group)
         {
             return;
         }
 
-        var calls = new List<Task> { AppendAsync(), AppendAsync() };
+        var calls = new List<Task> { TryAppendAsync(), TryAppendAsync() };
         if (random.Chance(0.5))
         {
             calls.Add(TransferToOtherReleaseAsync(service, leader));
@@ -153,11 +152,25 @@ internal static class TypedSteps
 
         await Task.WhenAll(calls);
 
-        Task AppendAsync() => service.Cluster.TryAsync(service.AppendAsync(key, async write =>
+        Task TryAppendAsync() => service.Cluster.TryAsync(AppendAsync(service, leader));
+    }
+
+    /// <summary>
+    /// Sends a leader commands just before the request that it is about to receive, and in the milliseconds after it. If the
+    /// request ends the chain of transactions, the leader must not let these commands build on the old state.
+    /// </summary>
+    public static void Pipeline(TypedService service, Replica leader, SeededRandom random)
+    {
+        service.Cluster.Coverage.Add("commands pipelined");
+        var first = SendAsync();
+        service.Cluster.Spawn(() => first);
+        for (var remaining = 1 + random.Next(4); remaining > 0; remaining--)
         {
-            var apply = new Apply(new AppendWrite(key.Name, write)) { Extensions = service.ExtensionsOf(key) };
-            return ToReceipt(await AskAsync(leader, apply), isRepeated: false);
-        }));
+            var delay = random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(random.Pick(0.2, 5, 40)));
+            service.Cluster.Spawn(SendAsync, delay);
+        }
+
+        Task SendAsync() => service.TryCallAsync(() => AppendAsync(service, leader));
     }
 
     /// <summary>Pauses timers, deliveries or both, until the <see cref="EffectOperator"/> resumes them.</summary>
@@ -171,7 +184,7 @@ internal static class TypedSteps
             // Timers and messages then become due while the pause is evaluated, but not applied.
             var commitsAt = run.Cluster.Now + TimeSpan.FromSeconds(run.Random.Pick(0, 1.5));
             leader.Group.Voters.ForEach(voter => voter.Disk.Stall(commitsAt.Ticks));
-            await service.Operator.PauseAsync(leader, key, kinds);
+            await EffectOperator.PauseAsync(leader, kinds);
         }
     }
 
@@ -188,6 +201,9 @@ internal static class TypedSteps
         }
     }
 
+    private static Task AppendAsync(TypedService service, Replica leader) => service.AppendAsync(service.Keys[0], async write =>
+        ToReceipt(await AskAsync(leader, new Apply(new AppendWrite(service.Keys[0].Name, write))), isRepeated: false));
+
     private static async Task TransferToOtherReleaseAsync(TypedService service, Replica leader)
     {
         var release = service.Releases[leader.Id];
@@ -201,8 +217,6 @@ internal static class TypedSteps
     private static Receipt ToReceipt(object? response, bool isRepeated) => response switch
     {
         Applied { Result: Receipt receipt } => receipt,
-        Applied applied when !isRepeated && SlotEnvelope.IsRefusal(applied.Result) =>
-            throw new RaftRequestException(new Unavailable("the slot has moved")),
         RaftFailure failure when !isRepeated => throw new RaftRequestException(failure),
         _ => throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.Unknown, 1, $"the response was {response}")),
     };
@@ -219,7 +233,7 @@ internal static class TypedSteps
     public static Task<object?> AskAsync(Replica replica, IRaftRequest request)
     {
         var world = replica.Cluster.World;
-        var network = replica.Group.Service.State.NetworkOf(replica.Group.Id);
+        var network = replica.Group.Service.Hosts.Network;
         var response = new TaskCompletionSource<object?>();
         var client = new ClientRef(world, network, "burst", received => response.TrySetResult(received));
         world.Schedule(ResponseTimeout, null, () => response.TrySetResult(null));
@@ -237,8 +251,8 @@ internal static class TypedSteps
     private static TypedService? FindService(StepRun run) => run.Cluster.Services.OfType<TypedService>().FirstOrDefault();
 
     private static (TypedService Service, KeyHistory Key, Replica Leader)? PickTarget(StepRun run) =>
-        FindService(run) is { DataGroups.Count: > 0, IsRecovering: false, IsClosed: false } service
-        && run.Pick(service.Keys) is { } key && service.GroupOf(key).Leader is { } leader
+        FindService(run) is { IsRecovering: false, IsClosed: false } service
+        && run.Pick(service.Keys) is { } key && service.Group.Leader is { } leader
             ? (service, key, leader)
             : null;
 }

@@ -1,5 +1,4 @@
 using Raft.Actors.Servers.Health;
-using Raft.Partitions.Model;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -30,12 +29,9 @@ internal sealed class UnfitReleases(TypedService service)
     /// <summary>
     /// Whether all servers with the defect must know that permits exist. Otherwise they may rightly take the table for empty.
     /// </summary>
-    public bool ArePermitsKnown => _rewindsWhenKnown == service.Rewinds.Count && service.Permits.IsAnyCommitted && IsPublished;
+    public bool ArePermitsKnown => _rewindsWhenKnown == service.Rewinds.Count && service.Permits.IsAnyCommitted;
 
     private SimulatedCluster Cluster => service.Cluster;
-
-    private bool IsPublished => !service.IsPartitioned
-        || PackedSchemas.Unpack(service.State.Map.Schemas).Entries.Any(static entry => entry.Name == Permits.Table);
 
     public Defect DefectOf(ServerId server) => _servers.Contains(server) ? _defect : Defect.None;
 
@@ -62,7 +58,6 @@ internal sealed class UnfitReleases(TypedService service)
     {
         service.Permits.AreRepairsPaused = true;
         await WriteAsync(Permit.Good);
-        await RequireAsync("the schemas are not in the map", () => Task.FromResult(IsPublished));
         Begin(random);
         Cluster.Coverage.Count($"readiness with {_defect}");
         await (_defect == Defect.Retyped ? CheckRetypedAsync() : CheckFailingIndexAsync());
@@ -81,14 +76,14 @@ internal sealed class UnfitReleases(TypedService service)
     {
         // The retyped build has a migration, which only the setting of the earlier releases holds back.
         _defect = service.Release < TypedService.MigratingRelease && random.Chance(0.5) ? Defect.Retyped : Defect.FailingIndex;
-        _rewindsWhenKnown = service.Permits.IsAnyCommitted && IsPublished ? service.Rewinds.Count : null;
+        _rewindsWhenKnown = service.Permits.IsAnyCommitted ? service.Rewinds.Count : null;
         _deploys++;
     }
 
     private async Task CheckRetypedAsync()
     {
-        await Cluster.UntilAsync(() => service.DataGroups.TrueForAll(static group => group.Leader is not null));
-        var replicas = service.DataGroups.SelectMany(static group => group.Voters).ToList();
+        await Cluster.UntilAsync(() => service.Group.Leader is not null);
+        var replicas = service.Group.Voters;
         Cluster.Members.ForEach(Deploy);
         foreach (var replica in replicas)
         {
@@ -100,7 +95,7 @@ internal sealed class UnfitReleases(TypedService service)
 
     private async Task CheckFailingIndexAsync()
     {
-        var group = service.GroupOf(service.Keys[0]);
+        var group = service.Group;
         await Cluster.UntilAsync(() => group.Voters.Count >= 3);
         var voters = group.Voters;
         Deploy(voters[0].Id);
@@ -142,7 +137,7 @@ internal sealed class UnfitReleases(TypedService service)
 
         // The servers have announced their version, but elect a leader before they have checked that row.
         await Cluster.DelayAsync(TimeSpan.FromMilliseconds(random.Pick(50, 200)));
-        foreach (var replica in service.DataGroups.SelectMany(static group => group.Replicas))
+        foreach (var replica in service.Group.Replicas)
         {
             replica.Server.Incarnation?.BlockedUntil = (Cluster.Now + (DecisionTime / 4)).Ticks;
         }
@@ -154,7 +149,7 @@ internal sealed class UnfitReleases(TypedService service)
     private Task WriteAsync(int grade) => RequireAsync("a permit cannot be written", async () =>
     {
         var key = service.Keys[0];
-        if (grade != Permit.Good && service.GroupOf(key).Leader is { } leader && _servers.Contains(leader.Id))
+        if (grade != Permit.Good && service.Group.Leader is { } leader && _servers.Contains(leader.Id))
         {
             await TypedSteps.AskAsync(leader, new TransferLeadership(default));
         }
@@ -162,11 +157,9 @@ internal sealed class UnfitReleases(TypedService service)
         return await service.TrySendAsync(new SetPermit(key.Name, grade));
     });
 
-    // The planner may move a partition's replica to another server meanwhile.
     private Task RequireAsync(string violation, Replica replica, Func<RaftStatus, bool> holds) => RequireAsync(
         $"{violation}; {replica.Id} of {replica.Group.Name}",
-        async () => replica.Group.Leader?.Node?.Configuration.Contains(replica.Id) == false
-            || (await TypedSteps.AskAsync(replica, new GetStatus()) is RaftStatus status && holds(status)));
+        async () => await TypedSteps.AskAsync(replica, new GetStatus()) is RaftStatus status && holds(status));
 
     private async Task RequireAsync(string violation, Func<Task<bool>> holdsAsync)
     {

@@ -27,24 +27,31 @@ internal static class UnversionedRelease
     {
         var cluster = run.Cluster;
         var process = service.ProcessOf(server);
-        var replicas = service.DataGroups.Select(group => group[server])
-            .Where(static replica => replica is { IsIntact: true, AcceptsReplay: false }).ToList();
-        var journals = replicas.ToDictionary(static replica => replica, static replica => replica.Disk.Durable.Journal);
-        var covered = replicas.ToDictionary(static replica => replica, LastCheckedEntry);
+        var replica = service.Group[server];
+        var isChanged = replica is { IsIntact: true, AcceptsReplay: false };
+        var journal = replica.Disk.Durable.Journal;
+        var covered = isChanged ? LastCheckedEntry(replica) : null;
         if (isGraceful)
         {
-            replicas.ForEach(replica => ShutDown(replica, last => covered[replica] = last));
+            if (isChanged)
+            {
+                ShutDown(replica, last => covered = last);
+            }
+
             await cluster.DelayAsync(StopTime);
         }
 
         process.Kill();
-        replicas.ForEach(replica => replica.Rewrite = (covered[replica], journals[replica]));
+        replica.Rewrite = isChanged ? (covered, journal) : null;
         process.StartProcess();
         await cluster.DelayAsync(StopTime + run.PickDuration());
-        replicas.ForEach(Inspect);
+        if (isChanged)
+        {
+            Inspect(replica);
+        }
 
         process.Kill();
-        replicas.ForEach(static replica => replica.Rewrite = null);
+        replica.Rewrite = null;
         process.StartProcess();
     }
 
@@ -64,7 +71,7 @@ internal static class UnversionedRelease
         var earlierFailures = replica.CallbackFailures;
         var isCaughtUp = node.LastApplied == node.Log.LastIndex && node.LastApplied > node.Log.BaseIndex;
         var last = isCaughtUp ? node.Log[node.LastApplied] : null;
-        var network = replica.Group.Service.State.NetworkOf(replica.Group.Id);
+        var network = replica.Group.Service.Hosts.Network;
         var client = new CallbackActorRef(replica.Cluster.World, replica.Group.Service.Admin.Actor.Path, (response, _) =>
         {
             // A node whose journal fails does not stop gracefully. A state that can be neither hashed nor stored in a snapshot

@@ -117,11 +117,10 @@ internal static class VerdictInputs
         yield return ("another history", Shows(health with { OtherHistory = Reason }, Reason));
         yield return ("listed nonmembers", Shows(health with { Nonmembers = Reason }, Reason));
         yield return ("an outsider", Shows(health with { Outsider = leader with { NotServing = Reason } }, Reason));
-        yield return ("that no server responds", GroupHealth.Of(health.Name, []).Needs(leader.ServerId));
 
-        var unlisted = new GroupHealth(health.Name, null, []) { IsUnlisted = true };
-        yield return ("unlisted partitions", Shows(unlisted, "partitions are unknown") && unlisted.Needs(leader.ServerId));
-        yield return ("the weakest group", new ClusterHealth([health, unlisted]).State == ClusterHealth.Unavailable);
+        var silent = GroupHealth.Of(health.Name, []);
+        yield return ("that no server responds", silent.Needs(leader.ServerId));
+        yield return ("the weakest group", new ClusterHealth([health, silent]).State == ClusterHealth.Unavailable);
 
         var single = health with { Members = health.Members.RemoveAll(member => member.Server.Id != leader.ServerId) };
         var mixed = new ClusterHealth([single, health with { Nonmembers = Reason }]);

@@ -18,11 +18,11 @@ internal sealed class VerdictRules(Service service)
         while (true)
         {
             await Cluster.DelayAsync(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(2)));
-            var group = _random.Chance(0.5) ? service.Root : _random.Pick<ReplicaGroup>([.. service.Groups]);
+            RetiredDraws.Skip(_random, draws: _random.Chance(0.5) ? 0 : 1);
             var observer = _random.Pick<ServerId>([.. Cluster.Members]);
             if (service.ProcessOf(observer).IsUp)
             {
-                await CheckAsync(group, observer);
+                await CheckAsync(service.Group, observer);
             }
         }
     }
@@ -35,8 +35,8 @@ internal sealed class VerdictRules(Service service)
     {
         while (true)
         {
-            var elections = service.Root.Elections;
-            await Cluster.UntilAsync(() => service.Root.Elections != elections);
+            var elections = service.Group.Elections;
+            await Cluster.UntilAsync(() => service.Group.Elections != elections);
             await Cluster.PauseAsync();
             var statuses = await Task.WhenAll(Cluster.Members.Select(service.Deployment.AskLocallyAsync));
             var followers = statuses.OfType<RaftStatus>().Where(static status => status.Role != RaftRole.Leader);
@@ -54,7 +54,7 @@ internal sealed class VerdictRules(Service service)
     /// <summary>Checks the inputs of a healed group's verdict: in its statuses, and with a real cut.</summary>
     public async Task CheckInputsAsync()
     {
-        var group = service.Root;
+        var group = service.Group;
         if (group.Leader is not { } leader || await SurveyAsync() is not { Problem: null } healthy)
         {
             return;
@@ -66,7 +66,7 @@ internal sealed class VerdictRules(Service service)
         }
 
         var followers = group.Voters.FindAll(one => one != leader);
-        var network = service.State.NetworkOf(group.Id);
+        var network = service.Hosts.Network;
         var links = followers.SelectMany(one => followers.Except([one]), static (from, to) => (From: from.Id, To: to.Id))
             .ToList();
         links.ForEach(link => network.Cut(link.From, link.To));
@@ -79,7 +79,7 @@ internal sealed class VerdictRules(Service service)
         links.ForEach(link => network.Heal(link.From, link.To));
         await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
 
-        Task<GroupHealth> SurveyAsync() => service.Deployment.SurveyAsync(group, leader.Id);
+        Task<GroupHealth> SurveyAsync() => service.Deployment.SurveyAsync(leader.Id);
     }
 
     // The other's last entry may have been acknowledged, unless a later leader has written to the advised log (paper, 5.4.1).
@@ -124,7 +124,7 @@ internal sealed class VerdictRules(Service service)
         var stopped = group.Replicas.Where(static one => !one.Server.IsUp)
             .Select(static one => (one.Server, one.Server.IncarnationCount)).ToList();
         var demoted = service.Demoted;
-        var health = await service.Deployment.SurveyAsync(group, observer);
+        var health = await service.Deployment.SurveyAsync(observer);
         var down = stopped.FindAll(static one => one.Server.IncarnationCount == one.IncarnationCount)
             .ConvertAll(static one => one.Server.Id);
         var violation = FindWrongAdvice(health) ?? FindWrongRelease(health, observer, down)
@@ -143,15 +143,15 @@ internal sealed class VerdictRules(Service service)
             ? "the verdict claims more tolerance than exists"
             : null;
 
-        // The coalesced heartbeats of a quiescent partition travel on the network of the map's group.
-        bool IsCutOff(ServerId server) => group == service.Root && health.Leader?.ServerId is { } leader
-            && service.State.NetworkOf(group.Id).CutFor(leader, server) > MaxDelay;
+        // A new cluster may have replaced the group during the survey.
+        bool IsCutOff(ServerId server) => group == service.Group && health.Leader?.ServerId is { } leader
+            && service.Hosts.Network.CutFor(leader, server) > MaxDelay;
     }
 
     private string? FindWrongMembers(ReplicaGroup group, GroupHealth health, ServerId demotedBefore)
     {
         var nonvoters = health.Members.Where(static one => one.Server.Suffrage == Suffrage.Nonvoter);
-        return group == service.Root && health.Problem is null
+        return group == service.Group && health.Problem is null
             && nonvoters.Any(one => one.Server.Id != demotedBefore && one.Server.Id != service.Demoted)
                 ? "the verdict is healthy, although a server that was added as a voter does not vote"
                 : null;

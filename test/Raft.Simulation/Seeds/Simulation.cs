@@ -308,7 +308,8 @@ internal static class Simulation
         var leaders = cluster.Groups.Select(static group => group.Leader?.Node).ToList();
         return new SimulationResult(
             seed, world.Trace.Hash, [.. cluster.Violations], world.Elapsed, world.Steps,
-            cluster.Services.Sum(static service => service.State.Messages), cluster.Groups.Sum(static group => group.Elections),
+            cluster.Services.Sum(static service => service.Hosts.Network.Delivered),
+            cluster.Groups.Sum(static group => group.Elections),
             counts.GetValueOrDefault("crash"), counts.GetValueOrDefault("cut"), counts,
             leaders.Sum(static leader => leader?.CommitIndex ?? 0), cluster.Coverage.Calls, cluster.Coverage.CallsDone,
             world.Trace.Text)
