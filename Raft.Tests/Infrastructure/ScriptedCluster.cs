@@ -2,7 +2,6 @@ using Raft.Settings;
 using Raft.Simulation.Faults;
 using Raft.Simulation.Product;
 using Raft.TestKit.Groups;
-using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 
 namespace Raft.Tests.Infrastructure;
@@ -15,8 +14,7 @@ internal static class ScriptedCluster
     public static readonly ServerId N3 = new("n3");
 
     /// <summary>Runs the script on three servers with one feature, once the first consistency check is over.</summary>
-    public static void Run(
-        string feature, int partitions, Func<SimulatedCluster, Service, Task> script, int seconds = 40, int spare = 0)
+    public static void Run(string feature, Func<SimulatedCluster, Service, Task> script, int seconds = 40, int spare = 0)
     {
         var snapshots = new SnapshotSettings
         {
@@ -25,8 +23,8 @@ internal static class ScriptedCluster
             ThresholdEntries = 10,
             TrailingEntries = 5,
         };
-        var group = new PartitionPlan(3 + spare, 0) { Spare = spare, Snapshots = snapshots };
-        var plan = new ClusterPlan(3, group, new(), [(feature, partitions)]);
+        var group = new ServicePlan(3 + spare) { Spare = spare, Snapshots = snapshots };
+        var plan = new ClusterPlan(3, group, new(), [feature]);
         var cluster = new SimulatedCluster(plan, seed: 1, new Trace(keepsText: false));
         var kind = new StepKind("the script", IsFault: false, run =>
         {
@@ -48,7 +46,7 @@ internal static class ScriptedCluster
         service.Divergences.Add(replica.Divergence);
         foreach (var key in service.Keys)
         {
-            await LedgerService.AppendAsync(service.Partitions?.For(key.Name) ?? service.Admin, key);
+            await LedgerService.AppendAsync(service.Admin, key);
         }
 
         await replica.Cluster.UntilAsync(() => service.HasDiverged(replica));

@@ -13,22 +13,22 @@ public sealed class PaceTests
     [InlineData("typed")]
     [Trait("Category", LongTest.Category)]
     public void Leader_that_alone_is_slow_is_named_and_hands_over_once(string feature) =>
-        Run(feature, 0, seconds: 80, script: async (cluster, service) =>
+        Run(feature, seconds: 80, script: async (cluster, service) =>
         {
-            var slow = service.Root.Leader!;
-            var elections = service.Root.Elections;
+            var slow = service.Group.Leader!;
+            var elections = service.Group.Elections;
             var problems = new List<string>();
 
             slow.Server.CommandTime = SlowCommand;
             for (var second = 0; second < 60; second++)
             {
-                problems.Add($"{(await service.Deployment.SurveyAsync(service.Root, slow.Id)).Problem}");
+                problems.Add($"{(await service.Deployment.SurveyAsync(slow.Id)).Problem}");
                 await cluster.DelayAsync(TimeSpan.FromSeconds(1));
             }
 
             Assert.Contains(problems, problem => problem.Contains($"{slow.Id} is slow", StringComparison.Ordinal));
-            Assert.NotEqual(slow, service.Root.Leader);
-            Assert.Equal(elections + 1, service.Root.Elections);
+            Assert.NotEqual(slow, service.Group.Leader);
+            Assert.Equal(elections + 1, service.Group.Elections);
             slow.Server.CommandTime = TimeSpan.Zero;
         });
 
@@ -37,15 +37,15 @@ public sealed class PaceTests
     [InlineData("typed")]
     [Trait("Category", LongTest.Category)]
     public void Commands_that_are_slow_everywhere_move_no_leader(string feature) =>
-        Run(feature, 0, seconds: 140, script: async (cluster, service) =>
+        Run(feature, seconds: 140, script: async (cluster, service) =>
         {
-            var elections = service.Root.Elections;
+            var elections = service.Group.Elections;
 
-            service.Root.Voters.ForEach(static voter => voter.Server.CommandTime = SlowCommand);
+            service.Group.Voters.ForEach(static voter => voter.Server.CommandTime = SlowCommand);
             await cluster.DelayAsync(TimeSpan.FromMinutes(2));
 
-            Assert.Equal(elections, service.Root.Elections);
-            Assert.Null((await service.Deployment.SurveyAsync(service.Root, N1)).Problem);
+            Assert.Equal(elections, service.Group.Elections);
+            Assert.Null((await service.Deployment.SurveyAsync(N1)).Problem);
         });
 
     [Theory]
@@ -53,18 +53,18 @@ public sealed class PaceTests
     [InlineData(2800)]
     [Trait("Category", LongTest.Category)]
     public void Equally_slow_disks_are_named_and_cost_no_tolerance(int milliseconds) =>
-        Run("ledger", 0, seconds: 70, script: async (cluster, service) =>
+        Run("ledger", seconds: 70, script: async (cluster, service) =>
         {
             // As with TCP, no message overtakes another, which would make the leader probe its follower again.
-            var network = service.State.NetworkOf(service.Root.Id);
+            var network = service.Hosts.Network;
             network.Faults = network.Faults with { MinDelay = network.Faults.MaxDelay };
-            var voters = service.Root.Voters;
+            var voters = service.Group.Voters;
             voters.ForEach(voter => voter.Disk.SyncTime = TimeSpan.FromMilliseconds(milliseconds));
             await cluster.DelayAsync(TimeSpan.FromSeconds(20));
 
             for (var second = 0; second < 30; second++)
             {
-                var health = await service.Deployment.SurveyAsync(service.Root, N1);
+                var health = await service.Deployment.SurveyAsync(N1);
                 Assert.True(health.Tolerance == 1, string.Join("; ", health.Leader!.Followers));
                 Assert.StartsWith("n1 is slow: its disk needs", health.Problem, StringComparison.Ordinal);
                 await cluster.DelayAsync(TimeSpan.FromSeconds(1));

@@ -18,9 +18,9 @@ public sealed class StateAdoptionTests
     [InlineData("entities", 0, 2)]
     public void Recovery_continues_from_a_state_that_is_ahead_of_its_log(
         string feature, int crashAfterMilliseconds, int recoveries = 1) =>
-        Run(feature, 0, async (cluster, service) =>
+        Run(feature, async (cluster, service) =>
         {
-            var group = service.Root;
+            var group = service.Group;
             var survivor = group.Voters.First(one => one != group.Leader);
             var lastBefore = survivor.Node!.Value.Log.LastIndex;
             await FallBehindAsync(survivor);
@@ -31,7 +31,7 @@ public sealed class StateAdoptionTests
                 await cluster.DelayAsync(TimeSpan.FromMicroseconds(100));
             }
 
-            var rewind = RecoveryActions.BeginRewind(service, service.Keys, key => service.Peek(survivor, key));
+            var rewind = RecoveryActions.BeginRewind(service, key => service.Peek(survivor, key));
             RecoveryActions.Lose(group, survivor);
             RecoveryActions.RecoverOffline(survivor);
             var adopted = Bookmark.Read(survivor.Disk.State.Synced!.Bookmark, out _);

@@ -155,15 +155,15 @@ public sealed class RollingDeployTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Majority_confirms_no_backup_while_a_deploy_is_disputed() => Run("ledger", 0, static async (cluster, service) =>
+    public void Majority_confirms_no_backup_while_a_deploy_is_disputed() => Run("ledger", static async (cluster, service) =>
     {
         cluster.Kill(N3);
         cluster.Releases[N3] = 1;
         cluster.Start(N3);
-        await DivergeAsync(service.Root[N3]);
-        Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(service.Root)).Outcome);
+        await DivergeAsync(service.Group[N3]);
+        Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(service.Group)).Outcome);
 
-        var manifest = await new BackupClient([service.Backup!]).WriteAsync(Stream.Null);
+        var manifest = await new BackupClient([service.Backup]).WriteAsync(Stream.Null);
 
         Assert.NotNull(manifest.Groups[0].Unconfirmed);
     });

@@ -7,7 +7,7 @@ namespace Raft.Tests.Actors.Servers.Discovery;
 public sealed class NonmemberTests
 {
     [Fact]
-    public void Single_server_reports_the_listed_servers_until_they_are_added() => Run("ledger", 0, async (cluster, service) =>
+    public void Single_server_reports_the_listed_servers_until_they_are_added() => Run("ledger", async (cluster, service) =>
     {
         cluster.Members.RemoveAll(static member => member != N1);
         await cluster.UntilAsync(() => Runbook.HasWantedMembers(service));

@@ -54,12 +54,12 @@ public sealed class ReturnedMajorityTests
     }
 
     [Fact]
-    public void Discovered_recovery_with_an_implausible_term_is_ignored() => Run("ledger", 0, async (cluster, service) =>
+    public void Discovered_recovery_with_an_implausible_term_is_ignored() => Run("ledger", async (cluster, service) =>
     {
-        var leader = service.Root.Leader!;
+        var leader = service.Group.Leader!;
         var recoveries = RecoveryHistory.None.Add(new ForcedRecovery(TermLimits.MaxTerm, 1, 1));
 
-        service.State.NetworkOf(service.Root.Id).SupervisorOf(leader.Server.Incarnation!)
+        service.Hosts.Network.SupervisorOf(leader.Server.Incarnation!)
             .Tell(new RecoveryDiscovered(new ServerId("n9"), leader.Node!.Value.Configuration.Identity, recoveries));
         await cluster.PauseAsync();
 
@@ -67,35 +67,11 @@ public sealed class ReturnedMajorityTests
     });
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
-    public void Server_stops_its_partitions_when_discovery_finds_a_recovery_of_their_map() =>
-        Run("sharded", 2, async (cluster, service) =>
-        {
-            var process = service.ProcessOf(N3);
-            var map = service.Root[N3].Node!.Value;
-            var recoveries = RecoveryHistory.None.Add(new ForcedRecovery(Second, map.Log.LastTerm, map.Log.LastIndex + 100));
-            Assert.NotEmpty(process.Started);
-
-            // The recovery is made up, so its term must not reach the other servers.
-            service.State.Cut(N3, N1);
-            service.State.Cut(N3, N2);
-            service.State.NetworkOf(service.Root.Id).SupervisorOf(service.Root[N3].Server.Incarnation!)
-                .Tell(new RecoveryDiscovered(new ServerId("n9"), map.Configuration.Identity, recoveries));
-            await cluster.DelayAsync(2 * cluster.Plan.Group.Settings.Interval);
-
-            Assert.Empty(process.Started);
-            process.LoseDisk();
-            service.State.HealLink(N3, N1);
-            service.State.HealLink(N3, N2);
-            cluster.Start(N3);
-        });
-
-    [Fact]
     public void Leader_stops_when_discovery_finds_a_recovery_that_has_abandoned_its_entries() =>
-        Run("ledger", 0, async (cluster, service) =>
+        Run("ledger", async (cluster, service) =>
         {
-            var group = service.Root;
-            var rewind = RecoveryActions.BeginRewind(service, service.Keys, static _ => []);
+            var group = service.Group;
+            var rewind = RecoveryActions.BeginRewind(service, static _ => []);
             service.IsRecovering = true;
             cluster.Kill(N2);
             cluster.Kill(N3);
@@ -108,7 +84,7 @@ public sealed class ReturnedMajorityTests
             await cluster.UntilAsync(() => group.Leader is not null);
             var leader = group.Leader!;
 
-            service.State.NetworkOf(group.Id).SupervisorOf(leader.Server.Incarnation!)
+            service.Hosts.Network.SupervisorOf(leader.Server.Incarnation!)
                 .Tell(new RecoveryDiscovered(new ServerId("n9"), recovered.Identity, recovered.Recoveries));
             await cluster.PauseAsync();
 
@@ -124,12 +100,12 @@ public sealed class ReturnedMajorityTests
     [InlineData(false)]
     [InlineData(true)]
     public void Returned_majority_does_not_serve_and_keeps_its_entries(bool hasServedMeanwhile) =>
-        Run("ledger", 0, async (cluster, service) =>
+        Run("ledger", async (cluster, service) =>
         {
-            var group = service.Root;
+            var group = service.Group;
             cluster.Kill(N1);
             await LedgerService.AppendAsync(service.Admin, service.Keys[0]);
-            var rewind = RecoveryActions.BeginRewind(service, service.Keys, static _ => []);
+            var rewind = RecoveryActions.BeginRewind(service, static _ => []);
             service.IsRecovering = true;
             cluster.Kill(N2);
             cluster.Kill(N3);

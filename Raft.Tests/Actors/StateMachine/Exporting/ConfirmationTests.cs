@@ -12,26 +12,10 @@ public sealed class ConfirmationTests
 {
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Split_from_a_diverged_leader_moves_the_state_of_the_majority() => Run("sharded", 1, async (cluster, service) =>
-    {
-        await DivergeAsync(service.GroupOf(1).Leader!);
-
-        await service.Partitions!.SplitAsync(1);
-
-        await cluster.UntilAsync(() => service.State.Map is { Reshaping: null, Move: null });
-        Assert.Null(service.State.Map.ReshapingError);
-        Assert.Contains(service.Keys, key => service.GroupOf(key).Id == 2);
-        Assert.DoesNotContain(service.GroupOf(2).Voters, ((LedgerService)service).HasDiverged);
-    });
-
-    [Theory]
-    [Trait("Category", LongTest.Category)]
-    [InlineData(0)]
-    [InlineData(1)]
-    public void Backup_from_a_diverged_replica_is_repeated_on_another(int partitions) =>
-        Run("ledger", partitions, async (cluster, service) =>
+    public void Backup_from_a_diverged_replica_is_repeated_on_another() =>
+        Run("ledger", async (cluster, service) =>
         {
-            await DivergeAsync(service.DataGroups[0].Leader!);
+            await DivergeAsync(service.Group.Leader!);
 
             var archive = await Archive.WriteAsync(cluster, [service]);
 
@@ -41,12 +25,11 @@ public sealed class ConfirmationTests
 
     [Theory]
     [Trait("Category", LongTest.Category)]
-    [InlineData("dictionary", 0)]
-    [InlineData("locks", 2)]
-    [InlineData("entities", 0)]
-    [InlineData("entities", 2)]
-    public void Backup_is_confirmed_by_two_of_three_servers_but_not_by_one(string feature, int partitions) =>
-        Run(feature, partitions, async (cluster, service) =>
+    [InlineData("dictionary")]
+    [InlineData("locks")]
+    [InlineData("entities")]
+    public void Backup_is_confirmed_by_two_of_three_servers_but_not_by_one(string feature) =>
+        Run(feature, async (cluster, service) =>
         {
             cluster.Kill(N3);
             Assert.True((await Archive.WriteAsync(cluster, [service])).IsConfirmed);
@@ -60,9 +43,9 @@ public sealed class ConfirmationTests
     [InlineData("ledger")]
     [InlineData("durable")]
     public void No_majority_alarm_protects_the_only_good_replica_until_a_source_is_chosen(string feature) =>
-        Run(feature, 0, seconds: 150, script: async (cluster, service) =>
+        Run(feature, seconds: 150, script: async (cluster, service) =>
         {
-            var group = service.Root;
+            var group = service.Group;
             var diverged = group.Leader!;
             var copy = group.Voters.First(voter => voter != diverged);
             var good = group.Voters.Last(voter => voter != diverged);
@@ -82,7 +65,7 @@ public sealed class ConfirmationTests
                 () => service.Admin.RequestAsync<IRaftReply>(new RemoveServer(copy.Id)));
             Assert.Contains("would lose its quorum", removal.Message, StringComparison.Ordinal);
             Assert.DoesNotContain(good.Id, service.Divergences[0].Holders);
-            Assert.False(service.Backup is not null && (await Archive.WriteAsync(cluster, [service])).IsConfirmed);
+            Assert.False((await Archive.WriteAsync(cluster, [service])).IsConfirmed);
             Assert.Equal(diverged.Id, (await RoutineActions.VerifyAsync(group, diverged.Id)).Source);
             await cluster.UntilAsync(() => service.Divergences[0].Holders.Contains(good.Id));
             Assert.Equal(service.IsDurable, cluster.Coverage.Counts.ContainsKey("state quarantined"));
@@ -92,9 +75,9 @@ public sealed class ConfirmationTests
     [Fact]
     [Trait("Category", LongTest.Category)]
     public void Chosen_source_is_not_removed_before_another_voter_has_its_state() =>
-        Run("durable", 0, seconds: 150, script: async (cluster, service) =>
+        Run("durable", seconds: 150, script: async (cluster, service) =>
         {
-            var group = service.Root;
+            var group = service.Group;
             var source = group.Leader!;
             await DivergeAsync(source);
             await DivergeAsync(group.Voters.First(voter => voter != source));
@@ -117,9 +100,9 @@ public sealed class ConfirmationTests
     [InlineData("ledger")]
     [InlineData("durable")]
     public void Choosing_the_leader_revives_a_group_whose_quorum_depends_on_a_withheld_snapshot(string feature) =>
-        Run(feature, 0, seconds: 150, script: async (cluster, service) =>
+        Run(feature, seconds: 150, script: async (cluster, service) =>
         {
-            var group = service.Root;
+            var group = service.Group;
             var leader = group.Leader!;
             var failed = group.Voters.First(voter => voter != leader);
             var lagging = group.Voters.Last(voter => voter != leader);
@@ -145,28 +128,10 @@ public sealed class ConfirmationTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Draining_deletes_no_replica_while_its_partition_has_no_majority() =>
-        Run("sharded", 1, seconds: 70, spare: 1, script: async (cluster, service) =>
-        {
-            var group = service.GroupOf(1);
-            var good = group[N3];
-            await DivergeAsync(group[N1]);
-            await DivergeAsync(group[N2]);
-            Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(group)).Outcome);
-
-            cluster.Members[2] = cluster.Servers[3];
-            await cluster.DelayAsync(TimeSpan.FromSeconds(40));
-
-            Assert.Contains(good, group.Voters);
-            Assert.Equal(4, group.Voters.Count);
-        });
-
-    [Fact]
-    [Trait("Category", LongTest.Category)]
     public void Source_can_be_chosen_although_a_withheld_replica_does_not_know_the_leader() =>
-        Run("ledger", 0, seconds: 90, spare: 1, script: async (cluster, service) =>
+        Run("ledger", seconds: 90, spare: 1, script: async (cluster, service) =>
         {
-            var group = service.Root;
+            var group = service.Group;
             var added = cluster.Servers[3];
             await DivergeAsync(group[N1]);
             await DivergeAsync(group[N2]);
@@ -188,7 +153,7 @@ public sealed class ConfirmationTests
     public async Task Retention_keeps_the_newest_confirmed_backup_behind_unconfirmed_ones()
     {
         List<Archive> archives = [];
-        Run("ledger", 0, async (cluster, service) =>
+        Run("ledger", async (cluster, service) =>
         {
             archives.Add(await Archive.WriteAsync(cluster, [service]));
             cluster.Kill(N2);
@@ -210,10 +175,10 @@ public sealed class ConfirmationTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Dry_run_does_not_cancel_a_concurrent_restore_of_the_same_archive() => Run("locks", 2, async (cluster, service) =>
+    public void Dry_run_does_not_cancel_a_concurrent_restore_of_the_same_archive() => Run("locks", async (cluster, service) =>
     {
         var archive = await Archive.WriteAsync(cluster, [service]);
-        var client = new BackupClient([service.Backup!]);
+        var client = new BackupClient([service.Backup]);
         var dryRun = client.RestoreAsync(new MemoryStream(archive.Bytes), new RestoreOptions { IsDryRun = true });
         await cluster.DelayAsync(TimeSpan.FromMilliseconds(50));
 
@@ -223,11 +188,11 @@ public sealed class ConfirmationTests
     });
 
     [Fact]
-    public void Verify_reports_damage_that_the_stored_hashes_hide() => Run("entities", 0, async (cluster, service) =>
+    public void Verify_reports_damage_that_the_stored_hashes_hide() => Run("entities", async (cluster, service) =>
     {
         service.IsClosed = true;
         await cluster.DelayAsync(TimeSpan.FromSeconds(3));
-        var damaged = service.Root.Voters.FindAll(voter => voter != service.Root.Leader);
+        var damaged = service.Group.Voters.FindAll(voter => voter != service.Group.Leader);
         damaged.ForEach(replica => replica.DamagedAt = cluster.Now);
 
         var check = await service.Admin.VerifyReplicasAsync();
@@ -238,9 +203,9 @@ public sealed class ConfirmationTests
 
     [Fact]
     public void Verify_with_a_server_down_names_it_even_if_an_attempt_gets_the_whole_timeout() =>
-        Run("ledger", 0, async (cluster, service) =>
+        Run("ledger", async (cluster, service) =>
         {
-            var down = service.Root.Voters.First(voter => voter != service.Root.Leader).Id;
+            var down = service.Group.Voters.First(voter => voter != service.Group.Leader).Id;
             var settings = service.Admin.Settings with { AttemptTimeout = service.Admin.Settings.Timeout };
             var client = RaftClient.Start(cluster.World.System, settings, "gateway");
             await cluster.PauseAsync();
@@ -251,12 +216,10 @@ public sealed class ConfirmationTests
             Assert.Equal(down, Assert.Single(check.Replicas, static replica => replica.Hash is null).ServerId);
         });
 
-    [Theory]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    [InlineData(0)]
-    [InlineData(1)]
-    public void Backup_fails_at_once_if_no_replica_can_store_its_state(int partitions) =>
-        Run("ledger", partitions, async (cluster, service) =>
+    public void Backup_fails_at_once_if_no_replica_can_store_its_state() =>
+        Run("ledger", async (cluster, service) =>
         {
             var ledger = (LedgerService)service;
             var start = cluster.Now;

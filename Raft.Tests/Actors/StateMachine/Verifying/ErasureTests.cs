@@ -54,9 +54,9 @@ public sealed class ErasureTests : IDisposable
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Erasure_fails_while_a_member_is_down() => ScriptedCluster.Run("entities", 0, static async (cluster, service) =>
+    public void Erasure_fails_while_a_member_is_down() => ScriptedCluster.Run("entities", static async (cluster, service) =>
     {
-        var client = new BackupClient([service.Backup!]);
+        var client = new BackupClient([service.Backup]);
         var options = new BackupOptions { RetryTimeout = TimeSpan.FromSeconds(30) };
         cluster.Kill(ScriptedCluster.N3);
 
