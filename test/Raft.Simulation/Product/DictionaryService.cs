@@ -72,7 +72,7 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name) :
         (ReadOnlyMemory<byte>)KeyValueQuery.Get(new DictionaryFormat<string, long[]>(key.Name).WriteKey(Item)).Encode();
 
     protected override long[] Decode(object result) =>
-        KeyValueQueryResult.Decode((ReadOnlyMemory<byte>)result) is KeyValueQueryResult.Value { Exists: true } found
+        KeyValueQueryResult.Decode((byte[])result) is KeyValueQueryResult.Value { Exists: true } found
             ? JsonSerializer.Deserialize<long[]>(found.Bytes.Span)!
             : [];
 

@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Product;
 
-/// <summary>A restore or a forced recovery, and what the documentation promises that it keeps of each key it affects.</summary>
+/// <summary>A restore or a forced recovery, and what the documentation promises that it keeps of each key.</summary>
 internal sealed class Rewind(TimeSpan start, Dictionary<KeyHistory, long[]> kept)
 {
     public TimeSpan Start => start;
@@ -92,7 +92,7 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
     public void Require(long[] list) => _observations.Add(new Observation(list, cluster.Now, cluster.Now, "a restore"));
 
     private bool IsRefusalRewound(long write) =>
-        _refusals.TryGetValue(write, out var at) && rewinds.Any(rewind => rewind.Kept.ContainsKey(this) && rewind.End >= at);
+        _refusals.TryGetValue(write, out var at) && rewinds.Any(rewind => rewind.End >= at);
 
     private string? FindViolation(Observation seen)
     {
@@ -106,24 +106,23 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
             return "has a write that was never sent, or was reported as not done";
         }
 
-        var own = rewinds.Where(rewind => rewind.Kept.ContainsKey(this)).ToList();
-        if (own is [.., { Restored: { } restored } restore] && restore.End < seen.Start
+        if (rewinds is [.., { Restored: { } restored } restore] && restore.End < seen.Start
             && seen.List.Skip(restored[this].Length).Any(write => _writes[write] < restore.Start))
         {
             return "has a write that a successful restore has erased";
         }
 
         var lost = _observations.FindLast(
-            earlier => seen.List.AsSpan().CommonPrefixLength(earlier.List) < CountRequired(earlier, seen, own));
+            earlier => seen.List.AsSpan().CommonPrefixLength(earlier.List) < CountRequired(earlier, seen));
         return lost is null ? null : $"lacks an acknowledged write; {lost}";
     }
 
-    private int CountRequired(Observation earlier, Observation later, List<Rewind> own)
+    private int CountRequired(Observation earlier, Observation later)
     {
         // Of two concurrent observations, either may be the shorter one.
         var isConcurrent = earlier.End > later.Start;
         var required = isConcurrent ? Math.Min(earlier.List.Length, later.List.Length) : earlier.List.Length;
-        foreach (var rewind in own)
+        foreach (var rewind in rewinds)
         {
             if (isConcurrent && rewind.Overlaps(later.Start, later.End))
             {

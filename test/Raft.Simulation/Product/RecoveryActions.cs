@@ -254,7 +254,7 @@ internal static class RecoveryActions
         rewind.End = service.Cluster.Now;
         await service.Cluster.DelayAsync(TimeSpan.Zero);
         rewind.Restored = archive.Lists;
-        foreach (var key in rewind.Kept.Keys)
+        foreach (var key in service.Keys)
         {
             key.Require(archive.Lists[key]);
         }
