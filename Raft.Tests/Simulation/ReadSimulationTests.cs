@@ -41,7 +41,7 @@ public sealed class ReadSimulationTests
     private static IEnumerable<ulong> Seeds(int count) => Enumerable.Range(1, count).Select(static number => (ulong)number);
 
     /// <summary>
-    /// Runs a simulation in which the leader is repeatedly partitioned from its peers, but stays reachable by clients.
+    /// Runs a simulation in which the leader is repeatedly cut off from its peers, but stays reachable by clients.
     /// </summary>
     private static SimulationResult Simulate(ulong seed, TimeSpan allowedDrift)
     {

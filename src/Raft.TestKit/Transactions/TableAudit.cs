@@ -24,7 +24,7 @@ internal static class TableAudit
             return new CheckFailure(Rule, location, [mismatch], CheckFailure.LibraryBug);
         }
 
-        // A slot gets its check only after its first transaction.
+        // A state that was just created or loaded has no check yet.
         var check = machine.Rows.Check ?? machine.CreateCheck(build);
         var wrong = machine.Schema.Tables.SelectMany(table => FindWrongValues(check, table, table.Schemas.GetDefaults(store)));
         return wrong.FirstOrDefault() is { } value

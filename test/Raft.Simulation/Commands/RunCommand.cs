@@ -216,7 +216,7 @@ internal static class RunCommand
                  messages            {_messages,12:N0}
                  elections           {_elections,12:N0}
                  crashes             {_crashes,12:N0}
-                 partitions          {_partitions,12:N0}
+                 network partitions  {_partitions,12:N0}
                  committed entries   {_committed,12:N0}
                  client operations   {_operations,12:N0}   {_operationsDone:N0} done
                  slowest seed        {_slowest.Seed,12}   {_slowest.Kind}, {_slowest.Time.TotalSeconds:N1} s

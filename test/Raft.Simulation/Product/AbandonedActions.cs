@@ -6,6 +6,7 @@ namespace Raft.Simulation.Product;
 /// <summary>The operator gives up an action midway, and starts a different one on top of its leftovers.</summary>
 internal static class AbandonedActions
 {
+    // The idle ones are among the RetiredDraws.
     private static readonly ImmutableArray<string> FollowUps =
         ["backup", "verify", "erase", "transfer", "idle", "idle", "scale", "restore", "wrong restore", "demote"];
 
