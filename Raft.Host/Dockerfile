@@ -7,7 +7,6 @@ COPY Directory.Build.props Directory.Build.targets Directory.Packages.props Bann
 COPY Raft.Actors/Raft.Actors.csproj Raft.Actors/
 COPY src/Raft.AspNetCore/Raft.AspNetCore.csproj src/Raft.AspNetCore/
 COPY src/Raft.Hosting/Raft.Hosting.csproj src/Raft.Hosting/
-COPY src/Raft.Partitions/Raft.Partitions.csproj src/Raft.Partitions/
 COPY src/Raft.Tables/Raft.Tables.csproj src/Raft.Tables/
 COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
 COPY src/Raft.Commands/Raft.Commands.csproj src/Raft.Commands/
@@ -23,7 +22,6 @@ COPY hocon/ hocon/
 COPY Raft.Actors/ Raft.Actors/
 COPY src/Raft.AspNetCore/ src/Raft.AspNetCore/
 COPY src/Raft.Hosting/ src/Raft.Hosting/
-COPY src/Raft.Partitions/ src/Raft.Partitions/
 COPY src/Raft.Tables/ src/Raft.Tables/
 COPY src/Raft.Cluster/ src/Raft.Cluster/
 COPY src/Raft.Commands/ src/Raft.Commands/

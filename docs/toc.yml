@@ -30,8 +30,8 @@
     href: guide/locks.md
   - name: Entities
     href: guide/entities.md
-  - name: Partitions
-    href: guide/partitions.md
+  - name: Beyond one group
+    href: guide/several-groups.md
   - name: Testing your application
     href: guide/testing.md
   - name: Migrating

@@ -51,20 +51,11 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// </summary>
     public WatchPoll? Poll { get; init; }
 
-    /// <inheritdoc cref="ClientRequest.ReportsRetry"/>
-    public bool ReportsRetry { get; init; }
-
-    /// <inheritdoc cref="ClientRequest.RequiredSession"/>
-    public long RequiredSession { get; init; }
-
     /// <inheritdoc cref="ClientRequest.Cancellation"/>
     public CancellationToken Cancellation { get; init; }
 
     /// <inheritdoc cref="Read.Id"/>
     public long ReadId { get; init; }
-
-    /// <inheritdoc cref="ClientRequest.NeedsServers"/>
-    public bool NeedsServers { get; init; }
 
     /// <summary>How long the request allows the server to wait before it responds.</summary>
     public TimeSpan ServerWait => _request is ReadChanges read ? read.Wait : TimeSpan.Zero;
@@ -227,16 +218,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     }
 
     /// <summary>Returns what to report after a successful attempt.</summary>
-    public object ToFinalResult(object response)
-    {
-        var hasUncertainAttempt = _hasUnknownOutcome || _attemptsInFlight > 1;
-        if (ReportsRetry && hasUncertainAttempt && response is Applied applied && Session is { } session)
-        {
-            return new RetryApplied(applied, session.SessionId);
-        }
-
-        return Poll?.Check(response) ?? response;
-    }
+    public object ToFinalResult(object response) => Poll?.Check(response) ?? response;
 
     /// <summary>
     /// Returns the failure to report after the last attempt. A server reports only on the attempt that it received, so the

@@ -29,17 +29,8 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// <summary>The poll if the request belongs to a watch; otherwise null.</summary>
     internal WatchPoll? Poll { get; init; }
 
-    /// <summary>Whether the sender gets a <see cref="RetryApplied"/> where that applies, in place of the plain result.</summary>
-    internal bool ReportsRetry { get; init; }
-
-    /// <summary>The only session in which the command may be sent; 0 for any.</summary>
-    internal long RequiredSession { get; init; }
-
     /// <summary>Ends a read, also at its server. Other requests go on, so that their outcome is settled.</summary>
     internal CancellationToken Cancellation { get; init; }
-
-    /// <summary>Whether it fails with <see cref="Unavailable"/> once the group has no servers, so that it can move.</summary>
-    internal bool NeedsServers { get; init; }
 
     /// <summary>Returns the reference through which the request's sender gets its response.</summary>
     internal IActorRef ResponseRefOf(IActorRef sender) => Context is null ? sender : WithContext(sender, Context);
@@ -52,12 +43,6 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
 /// <param name="Response">The request's result, such as <see cref="Applied"/>, or a <see cref="RaftFailure"/>.</param>
 /// <param name="Context">The request's context.</param>
 public sealed record ClientResponse(object Response, object Context) : INoSerializationVerificationNeeded;
-
-/// <summary>
-/// The result of a command of which another attempt may remain in a deposed leader's log. A forced recovery from that log would
-/// commit it, possibly with another result.
-/// </summary>
-internal sealed record RetryApplied(Applied Applied, long Session) : INoSerializationVerificationNeeded;
 
 /// <summary>Identifies one poll of a watch.</summary>
 /// <param name="Number">The poll's sequence number within the watch, which rotates the polls through the servers.</param>

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Raft;
 
 /// <summary>
-/// The typed client of a group, or of one hash slot of a partitioned group. <see cref="RaftClient"/> implements it, and so do the
-/// clients of the test kit. The package Raft.Tables adds <c>WatchAsync</c> and <c>FollowAsync</c> for tables.
+/// The typed client of a group. <see cref="RaftClient"/> implements it, and so do the clients of the test kit. The package
+/// Raft.Tables adds <c>WatchAsync</c> and <c>FollowAsync</c> for tables.
 /// </summary>
 public interface IRaftGroup
 {

@@ -23,7 +23,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     /// <summary>
     /// Whether the leader's configuration replaces the contacts. False if the contacts are maintained externally, by
-    /// Akka.Cluster or by the partition map.
+    /// Akka.Cluster.
     /// </summary>
     public bool FollowsMembership { get; init; } = true;
 

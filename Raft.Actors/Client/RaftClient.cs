@@ -63,16 +63,6 @@ public sealed partial class RaftClient
         _watchdog = new(() => CallWatchdog.Watch(actor, Time));
     }
 
-    /// <summary>Creates a client that shares another client's actor, through a reference that wraps each request.</summary>
-    internal RaftClient(RaftClient other, IActorRef wrapper)
-    {
-        Actor = wrapper;
-        Settings = other.Settings;
-        Environment = other.Environment;
-        _watchdog = other._watchdog;
-        _batcher = other._batcher;
-    }
-
     /// <summary>
     /// The actor that implements this client. It accepts Raft requests, <see cref="ClientRequest"/> and
     /// <see cref="Watch"/>.

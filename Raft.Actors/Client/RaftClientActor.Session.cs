@@ -22,11 +22,7 @@ internal sealed partial class RaftClientActor
     /// <summary>Sends a new command, or queues it until the session can take it.</summary>
     private void StartCommand(ClientCall call)
     {
-        if (call.RequiredSession != 0 && call.RequiredSession != _session.Id)
-        {
-            Finish(call, new SessionExpired(call.RequiredSession));
-        }
-        else if (_session.HasCapacity)
+        if (_session.HasCapacity)
         {
             _session.Add(call);
             SendAttempt(call);

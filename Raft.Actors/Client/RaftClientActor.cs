@@ -192,11 +192,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout)
         {
             Poll = options?.Poll,
-            NeedsServers = options?.NeedsServers ?? false,
             ReadId = _firstReadId + _lastNumber,
             Cancellation = options?.Cancellation ?? default,
-            ReportsRetry = options?.ReportsRetry ?? false,
-            RequiredSession = options?.RequiredSession ?? 0,
         };
         if (call.PayloadBytes > _frameBytes)
         {
@@ -243,7 +240,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         call.OnSent(address ?? string.Empty, now);
         if (address is null)
         {
-            OnNoServer(call);
+            OnFailure(call, new Unavailable("no server of the group is currently known"));
             return;
         }
 
@@ -251,19 +248,6 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         ScheduleCheck();
         WatchLeader();
         ResolveForCalls(address).Tell(call.CreateAttempt(now), call.ReplyTo);
-    }
-
-    private void OnNoServer(ClientCall call)
-    {
-        var failure = new Unavailable("no server of the group is currently known");
-        if (call.NeedsServers)
-        {
-            Finish(call, failure);
-        }
-        else
-        {
-            OnFailure(call, failure);
-        }
     }
 
     /// <summary>Resolves a server, and keeps the reference for the next calls until that server has stopped.</summary>

@@ -32,7 +32,7 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
             {
                 throw Refused(
                     $"server {server.Id} needs about {needed} bytes of disk space, but has {Math.Max(0, available)} beyond its "
-                    + "reserve. Enlarge the disk, or restore fewer groups or partitions at a time");
+                    + "reserve. Enlarge the disk, or restore fewer groups at a time");
             }
         }
 

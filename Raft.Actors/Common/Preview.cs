@@ -3,6 +3,5 @@ namespace Raft.Actors.Common;
 /// <summary>The diagnostic IDs of the features that are in preview (docs/guide/hosting.md, Preview features).</summary>
 internal static class Preview
 {
-    public const string Partitions = "RAFT001";
     public const string JournalImport = "RAFT002";
 }

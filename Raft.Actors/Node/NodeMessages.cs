@@ -16,9 +16,3 @@ internal sealed record NodeExcluded(string Reason);
 
 /// <summary>Delivers reloaded settings, already validated, from the supervisor to its node.</summary>
 internal sealed record SettingsChanged(RaftSettings Settings);
-
-/// <summary>
-/// Asks a supervisor that was shut down, but kept alive, to start a new node. Replacing the supervisor would not work:
-/// Akka.Remote caches the actor for each path, so a new one might never receive peer messages.
-/// </summary>
-internal sealed record RestartNode(RaftEnvironment Environment);

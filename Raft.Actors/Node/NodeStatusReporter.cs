@@ -55,8 +55,6 @@ internal sealed class NodeStatusReporter(
             IsReleaseUnproven = health.Release.IsUnproven,
             LacksState = !machine.CanCatchUpFromLog,
             DataProgress = health.Release.Result?.Progress ?? [],
-            SchemaDigest = health.Release.Result?.SchemaDigest ?? 0,
-            ConfirmedVersion = leader?.ConfirmedVersion ?? 0,
             NeedsRestart = health.StateMachine.IsBlockedAlone(state.Settings.MaxBlocked),
             QueryDuration = health.StateMachine.QueryDuration,
             HasQueryBacklog = machine.Shared.Queries.IsDelaying && !health.StateMachine.IsBlockedAlone(state.Settings.MaxLag),

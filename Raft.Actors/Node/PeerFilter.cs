@@ -15,7 +15,7 @@ namespace Raft.Actors.Node;
 /// server without a group identity may send responses, because a leader has to catch it up; the only requests it may send are
 /// those that bootstrap the group.</para>
 /// </remarks>
-internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKind = GroupKind.Ordinary)
+internal sealed class PeerFilter(string group, ServerId self)
 {
     private readonly LogRateLimiter _logLimiter = new();
 
@@ -39,14 +39,6 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
         if (header.Group != group)
         {
             return new(PeerRefusalKind.Group, $"it belongs to group '{header.Group}', not to '{group}'");
-        }
-
-        if (header.Identity.Kind != groupKind)
-        {
-            return new(
-                PeerRefusalKind.Group,
-                $"its sender runs '{group}' as {header.Identity.Kind.Describe()}, but this server runs it as "
-                + $"{groupKind.Describe()}. Rename one of the groups");
         }
 
         if (header.To != self)
@@ -126,7 +118,7 @@ internal enum PeerRefusalKind
     /// <summary>The protocol version is not supported.</summary>
     Version,
 
-    /// <summary>The message belongs to a group with a different name or kind.</summary>
+    /// <summary>The message belongs to a group with a different name.</summary>
     Group,
 
     /// <summary>The message is addressed to another server.</summary>

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed class PeerValidator(NodeState state, NodeEffects effects)
 {
-    private readonly PeerFilter _filter = new(state.Settings.Group, state.Self, state.Settings.Kind);
+    private readonly PeerFilter _filter = new(state.Settings.Group, state.Self);
 
     /// <summary>Validates a peer message, and logs a rejection at a limited rate.</summary>
     /// <param name="message">The message to validate.</param>

@@ -39,8 +39,8 @@ internal sealed record RaftEnvironment(
     public IReplicaLayerFactory? Layer { get; init; }
 
     /// <summary>
-    /// Whether the list of servers may be that of an existing group, so that an empty server first listens for its survivors. A
-    /// partition has no need to: the map bootstraps each ID only once.
+    /// Whether the list of servers may be that of an existing group, so that an empty server first listens for its survivors.
+    /// Discovery finds them, so this is set together with the server's discovery.
     /// </summary>
     public bool ListensBeforeBootstrap { get; init; }
 

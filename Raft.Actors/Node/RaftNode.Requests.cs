@@ -22,9 +22,6 @@ internal sealed partial class RaftNode
             case Read or ReadChanges or OpenExport when _state.Configuration.IsAwaitingRestore:
                 _effects.Reply(new Unavailable(OpenGroup.Reason));
                 break;
-            case OpenExport when _state.Settings.Kind != GroupKind.Ordinary:
-                _effects.Reply(new InvalidRequest("the group is partitioned; declare it with its partitions in every process"));
-                break;
             case OpenExport open when open.Group != _state.Identity.Group:
                 _effects.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
                 break;
@@ -47,11 +44,8 @@ internal sealed partial class RaftNode
                 _effects.TellStateMachine(new WitnessRequested(witness, Sender));
                 break;
             case GetLeader:
-                _effects.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress)
-                {
-                    IsPartitioned = _state.Settings.Kind != GroupKind.Ordinary,
-                    Contract = _machine.Profile.Contract,
-                });
+                var leader = new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress);
+                _effects.Reply(leader with { Contract = _machine.Profile.Contract });
                 break;
             case Bootstrap bootstrap:
                 _bootstrapper.OnBootstrap(bootstrap);

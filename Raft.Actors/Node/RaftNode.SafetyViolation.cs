@@ -47,7 +47,7 @@ internal sealed partial class RaftNode
 
         if (!TryExcludeAbandoned(server, group, recoveries) && group == _state.Identity.Group && recoveries.Term > _state.Term)
         {
-            // This log has nothing to lose yet, but it may be an idle map whose partitions still accept writes.
+            // This log has nothing to lose yet, but its leader would serve stale reads, and accept writes that get lost.
             StepDownTo(recoveries.Term);
         }
     }

@@ -173,16 +173,6 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case Shutdown shutdown:
                 OnShutdown(shutdown);
                 break;
-            case RestartNode restart when _isShutDown:
-                _environment = restart.Environment with { Metrics = _environment.Metrics };
-                _isStopping = _isShutDown = false;
-                _repair = null;
-                _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
-                StartNode();
-
-                // Stop the old changes actor. When it terminates, a new one is started for the new change feed.
-                _changes?.Tell(PoisonPill.Instance);
-                break;
             case ForwardedRequest when IsRefusing || _node is null || !_health.HasRecovered:
                 Sender.Tell(NotDoneFailure(), Self);
                 break;

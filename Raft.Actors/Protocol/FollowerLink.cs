@@ -38,7 +38,6 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     /// </summary>
     public bool IsResponseFromFollower(PeerHeader header) =>
         ProtocolVersion.IsSupported(header.Version) && header.Group == Group && header.From == Follower && header.To == Leader
-        && header.Identity.Kind == Identity.Kind
         && !Identity.HasDifferentStateMachineThan(header.Identity)
         && (Identity.Group.IsNone || header.Identity.Group.IsNone || Identity.Group == header.Identity.Group);
 

@@ -46,7 +46,7 @@ internal enum EntryKind : byte
     /// <summary>The result of a consistency check.</summary>
     CheckResult = 12,
 
-    /// <summary>Each replica keeps a view of its state at this entry, to confirm a backup or a slot move.</summary>
+    /// <summary>Each replica keeps a view of its state at this entry, to confirm a backup.</summary>
     Witness = 13,
 
     /// <summary>Drops the results that sessions retain from entries up to an index, for an erasure.</summary>

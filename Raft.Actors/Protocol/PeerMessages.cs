@@ -29,9 +29,6 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
     /// <summary>The identities in a message that belongs to no single group, or whose version is unknown.</summary>
     public static PeerIdentity None { get; } = new(default, default, default);
 
-    /// <summary>The kind of the sender's group, such as ordinary or partitioned.</summary>
-    public GroupKind Kind { get; init; }
-
     /// <summary>The hash of the sender's state machine name; 0 until the sender has created its state machine.</summary>
     public ulong StateMachine { get; init; }
 
@@ -46,7 +43,7 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
 internal static class ProtocolVersion
 {
     /// <summary>The protocol version that this library sends.</summary>
-    public const byte Current = 16;
+    public const byte Current = 17;
 
     /// <summary>Returns whether this library can read messages of the given protocol version.</summary>
     public static bool IsSupported(byte version) => version == Current;

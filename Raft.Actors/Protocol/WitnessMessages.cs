@@ -3,10 +3,9 @@ using MessagePack;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Asks the leader to append a <i>witness entry</i>, at which every replica keeps a read-only view of its state. A backup or a
-/// slot move copies the state of one server, which may be damaged. The copy is <i>confirmed</i> if a majority of the voters'
-/// views have the same hash as its source (docs/internals/recovery.md, Confirmation). The response is
-/// <see cref="StateWitnessed"/>.
+/// Asks the leader to append a <i>witness entry</i>, at which every replica keeps a read-only view of its state. A backup
+/// copies the state of one server, which may be damaged. The copy is <i>confirmed</i> if a majority of the voters' views have the
+/// same hash as its source (docs/internals/recovery.md, Confirmation). The response is <see cref="StateWitnessed"/>.
 /// </summary>
 /// <param name="Selection">The part of the state that is copied; see <see cref="OpenExport.Selection"/>.</param>
 internal sealed record WitnessState(ReadOnlyMemory<byte> Selection) : IRaftRequest

@@ -12,8 +12,6 @@ internal sealed class OptionalLayer : IReplicaLayerFactory
     private IReplicaLayerFactory Typed =>
         field ??= OptionalPackage.Require<IReplicaLayerFactory>("Raft.Tables", "DefaultLayer", "a typed state machine");
 
-    public int ApprovedVersion => int.MaxValue;
-
     public TimeSpan GetDrainTimeout(RaftSettings settings) => Typed.GetDrainTimeout(settings);
 
     public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state) =>

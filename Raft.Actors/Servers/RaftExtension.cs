@@ -47,11 +47,6 @@ public sealed class RaftExtension : IExtension
     internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
 
     /// <summary>
-    /// The servers that another package starts and deletes at run time, by group name. They are not in <see cref="Servers"/>.
-    /// </summary>
-    internal ConcurrentDictionary<string, StartedServer> DynamicServers { get; } = new();
-
-    /// <summary>
     /// The work that coordinated shutdown awaits before it stops a group's server, by group name. It must not fail. A task of
     /// its own would not do, because servers stop in the first phase, and the tasks of one phase run concurrently.
     /// </summary>
@@ -87,10 +82,10 @@ public sealed class RaftExtension : IExtension
             AddressScheme.Require(_system, peer.Address, "raft.servers");
         }
 
-        RaftStorage.RequireKind(_system.Settings.Config, settings);
         Type? stateMachineType = null;
         var directory = RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group);
-        var environment = new RaftEnvironment(settings, CreatePeerResolver(settings.Group), CreateStateMachine, _codec, NewSeed())
+        var peers = Remoting.Of(_system).CreatePeerResolver(settings.Group);
+        var environment = new RaftEnvironment(settings, peers, CreateStateMachine, _codec, NewSeed())
         {
             Remoting = Remoting.Of(_system),
             Changes = changes,
@@ -135,16 +130,8 @@ public sealed class RaftExtension : IExtension
         }
     }
 
-    /// <summary>
-    /// Returns the metrics of this actor system's server of a group, and of its replicas of that group's partitions.
-    /// </summary>
-    internal IEnumerable<ServerMetrics> MetricsOf(string group) => Servers
-        .Concat(DynamicServers.Values)
-        .Where(server => server.Settings.Group == group || server.PartitionOf == group)
-        .Select(static server => server.Metrics)
-        .OfType<ServerMetrics>();
-
-    internal IPeerResolver CreatePeerResolver(string group) => Remoting.Of(_system).CreatePeerResolver(group);
+    /// <summary>Returns the metrics of this actor system's server of a group; null if it has none.</summary>
+    internal ServerMetrics? MetricsOf(string group) => Servers.FindLast(server => server.Settings.Group == group)?.Metrics;
 
     /// <summary>
     /// Returns the actor that sends this process's coalesced heartbeats, or null if the group cannot use it. The actor runs
@@ -220,7 +207,7 @@ public sealed class RaftExtension : IExtension
     /// Returns whether each message is checked against its sender's certificate. Only then is a message known to come from a
     /// server of the group.
     /// </summary>
-    internal bool ArePeersAuthenticated() => _arePeersAuthenticated ??=
+    private bool ArePeersAuthenticated() => _arePeersAuthenticated ??=
         _system.Provider is Akka.Remote.IRemoteActorRefProvider
         && IdentitySettings.Create(_system.Settings.Config).Mode == IdentityMode.On;
 

@@ -10,9 +10,6 @@ namespace Raft.Actors.Servers;
 /// <param name="StateMachineType">Returns the type of the state machine, or null until the node has created one.</param>
 internal sealed record StartedServer(ActorSystem System, RaftSettings Settings, IActorRef Actor, Func<Type?> StateMachineType)
 {
-    /// <summary>The name of the partitioned group, for a replica of one of its partitions; otherwise null.</summary>
-    public string? PartitionOf { get; init; }
-
     /// <summary>The state machine's change feed; null if watches are not supported.</summary>
     public ChangeFeed? Changes { get; init; }
 

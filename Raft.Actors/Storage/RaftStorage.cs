@@ -28,8 +28,8 @@ public sealed class RaftStorage : IDisposable
 {
     private const string Postgres = "raft.storage.provider = 'postgres'";
 
-    // With two dedicated threads, a group never waits for another group's I/O. That does not scale to a thousand groups, so
-    // above this count the groups share threads.
+    // With two dedicated threads, a group never waits for another group's I/O. That does not scale to many groups, so above this
+    // count the groups share threads.
     private const int MaxGroupsWithDedicatedThreads = 16;
 
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentQueue<Action>> BySystem = [];
@@ -205,7 +205,7 @@ public sealed class RaftStorage : IDisposable
     }
 
     /// <summary>Runs an action after a system's actors have stopped, and before its termination completes.</summary>
-    internal static void ReleaseOnTermination(ActorSystem system, Action release)
+    private static void ReleaseOnTermination(ActorSystem system, Action release)
     {
         var releases = BySystem.GetOrCreateValue(system);
         releases.Enqueue(release);
@@ -272,19 +272,6 @@ public sealed class RaftStorage : IDisposable
         Path.GetFullPath(system.GetString(PluginId(group, GroupStorage.StateRootKey), null)
             ?? GroupSections.Read(system, group, RaftStorageSettings.Read).Directory),
         group);
-
-    /// <summary>
-    /// Verifies that the data stored under the group's name belongs to the kind of group (ordinary or partition map) that the
-    /// server runs.
-    /// </summary>
-    /// <exception cref="RaftConfigurationException">The storage holds another kind of group under that name.</exception>
-    internal static void RequireKind(Config system, RaftSettings server)
-    {
-        if (system.GetString(PluginId(server.Group, GroupStorage.StateRootKey), null) is { } root)
-        {
-            GroupKindMarker.Require(root, server);
-        }
-    }
 
     /// <summary>Opens the groups in order. If one fails, closes those already opened.</summary>
     /// <param name="groups">The groups' names.</param>

@@ -15,7 +15,6 @@ public sealed class FolderCycleTests
         { "Raft.AspNetCore", [] },
         { "Raft.Hosting", [] },
         { "Raft.Tables", [] },
-        { "Raft.Partitions", [] },
         { "Raft.Persistence", [] },
         { "Raft.Sql", [] },
         { "Raft.Commands", [] },

@@ -8,13 +8,13 @@ public sealed class LayerTests
 {
     internal static readonly string[] Libraries =
     [
-        "Raft.Actors", "Raft.Tables", "Raft.Partitions", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion",
+        "Raft.Actors", "Raft.Tables", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion",
         "Raft.Persistence", "Raft.Sql", "Raft.TestKit", "Raft.S3", "Raft.Azure",
     ];
 
     private static readonly string[] PublicNamespaces =
     [
-        "Raft", "Raft.Backups", "Raft.Collections", "Raft.Hosting", "Raft.Locks", "Raft.Messages", "Raft.Partitions",
+        "Raft", "Raft.Backups", "Raft.Collections", "Raft.Hosting", "Raft.Locks", "Raft.Messages",
         "Raft.Persistence", "Raft.Settings", "Raft.TestKit",
     ];
 
@@ -39,7 +39,6 @@ public sealed class LayerTests
     [Theory]
     [InlineData("Raft.Actors", "")]
     [InlineData("Raft.Tables", "Cronos Raft.Actors")]
-    [InlineData("Raft.Partitions", "Raft.Actors Raft.Tables")]
     public void Package_references_only_the_packages_below_it(string package, string expected)
     {
         var referenced = Assembly.Load(package).GetReferencedAssemblies()

@@ -8,10 +8,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Hosting;
-using Raft.Partitions;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.AspNetCore;
@@ -57,8 +55,8 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         var restore = await RunAsync("collections", "backup", "restore", _directory["all"], "--yes");
 
         Assert.Equal((0, string.Empty, 0, string.Empty), (backup.Code, backup.Error, restore.Code, restore.Error));
-        Assert.Contains("1024 slots", backup.Output, StringComparison.Ordinal);
-        Assert.DoesNotContain("1024 slots", restore.Output, StringComparison.Ordinal);
+        Assert.Contains("  notes: ", backup.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("  notes: ", restore.Output, StringComparison.Ordinal);
         Assert.Equal("friday", (await days.GetAsync("holiday"))!.Value);
     }
 
@@ -86,34 +84,33 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Partition_whose_replicas_all_differ_raises_an_alarm_and_is_repaired_from_the_chosen_source()
+    public async Task Group_whose_replicas_all_differ_raises_an_alarm_and_is_repaired_from_the_chosen_source()
     {
-        var slot = deployment[0].GetRequiredService<PartitionClient>().ForSlot(0);
+        var notes = deployment[0].GetRequiredKeyedService<RaftClient>("notes");
         await RunUntilSuccessAsync("notes", "replica", "verify");
-        await slot.ApplyAsync(new Note(Notebook.SignedKey), Timeout);
+        await notes.ApplyAsync(new Note(Notebook.SignedKey), Timeout);
 
         var (code, output, _) = await RunAsync("notes", "replica", "verify");
 
         Assert.Equal(1, code);
-        Assert.Contains("partition 1: the states of n0, n1, n2 differed", output, StringComparison.Ordinal);
-        await deployment.AwaitAsync(0, "notes", "health", static health =>
-            $"{health["integrity"]}".Contains("raftctl replica verify --partition 1", StringComparison.Ordinal));
-        await RunUntilSuccessAsync("notes", "replica", "verify", "--partition", "1", "--source", "n1");
+        Assert.Contains("notes: the states of n0, n1, n2 differed", output, StringComparison.Ordinal);
+        await deployment.AwaitAsync(0, "notes", "dashboard", static dashboard =>
+            $"{dashboard["integrity"]?["problem"]}".Contains("raftctl replica verify --source", StringComparison.Ordinal));
+        await RunUntilSuccessAsync("notes", "replica", "verify", "--source", "n1");
         await RunUntilSuccessAsync("notes", "replica", "verify");
-        Assert.Equal("n1", Assert.Single(((Notes)(await slot.ReadAsync(new ReadNotes(), timeout: Timeout)).Result!).Keys));
+        Assert.Equal("n1", Assert.Single(((Notes)(await notes.ReadAsync(new ReadNotes(), timeout: Timeout)).Result!).Keys));
         await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["integrity"] == "ok");
     }
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Partition_without_a_leader_is_reported_and_can_be_backed_up_as_stale()
+    public async Task Group_without_a_leader_can_be_backed_up_as_stale()
     {
         await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["replication"] == "ok");
         await Task.WhenAll(deployment.StopAsync(1), deployment.StopAsync(2));
         try
         {
-            await deployment.AwaitAsync(0, "notes", "health", static health =>
-                $"{health["replication"]}".Contains("know no leader: 1", StringComparison.Ordinal));
+            await deployment.AwaitAsync(0, "notes", "status", static status => status["leader"] is null);
 
             var (code, output, error) = await HostCommands.RunAsync(
                 "backup", "create", _directory["stale"], "--stale", "--group", "notes", "--url", deployment.UrlOf(0, "notes"));
@@ -195,10 +192,9 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
                 $"ServerId=n{server}",
                 $"Servers={string.Join(',', _ports.Select(static (port, id) => $"n{id}@127.0.0.1:{port}"))}",
                 $"Storage:Directory={_directory.Path}",
-                "Partitions:Interval=200ms",
                 "Hocon=akka.loglevel = OFF"));
             builder.Services.AddRouting().AddRaft(raft => raft
-                .AddPartitionedGroup("notes", 1, () => new Notebook { Signature = $"n{server}" }, Notebook.Types)
+                .AddGroup("notes", () => new Notebook { Signature = $"n{server}" }, Notebook.Types)
                 .AddGroup("counter", static () => new BinaryCounter())
                 .AddDictionary<string, string>("days"));
             builder.Services.AddAuthorizationBuilder()

@@ -132,21 +132,16 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
-    public async Task Partitioned_locks_are_mutually_exclusive_between_HTTP_and_the_client()
+    public async Task Locks_are_mutually_exclusive_between_HTTP_and_the_client()
     {
-        using var partitioned = new Shop(lockPartitions: 4);
-        await partitioned.InitializeAsync();
-        var locks = partitioned.App.Services.GetRequiredService<CoordinationClient>();
-        foreach (var name in new[] { "a", "b/c", "invoices" })
+        var locks = shop.App.Services.GetRequiredService<CoordinationClient>();
+        foreach (var name in new[] { "x/y", "invoices" })
         {
             await using var held = await locks.AcquireAsync(name, TimeSpan.FromMinutes(1));
-            Assert.Equal(409, (await partitioned.SendAsync("writer", "POST", $"/raft/locks/{name}")).Status);
-            Assert.Equal(200, (await partitioned.SendAsync("writer", "POST", $"/raft/locks/{name}-2?ttl-ms=60000")).Status);
+            Assert.Equal(409, (await shop.SendAsync("writer", "POST", $"/raft/locks/{name}")).Status);
+            Assert.Equal(200, (await shop.SendAsync("writer", "POST", $"/raft/locks/{name}-2?ttl-ms=60000")).Status);
             Assert.Null(await locks.AcquireAsync($"{name}-2"));
         }
-
-        await partitioned.DisposeAsync();
     }
 
     [Fact]
@@ -194,20 +189,15 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         private readonly TemporaryDirectory _directory = new();
 
         public Shop()
-            : this(lockPartitions: 0)
-        {
-        }
-
-        internal Shop(int lockPartitions)
         {
             var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
             builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
             builder.Configuration.AddConfiguration(Settings("counter"));
             builder.Services.AddRouting().AddAkka("shop", static _ => { }).AddRaft(raft => raft
-                .AddLocks(partitions: lockPartitions)
+                .AddLocks()
                 .AddGroup("counter", static () => new BinaryCounter())
                 .AddGroup("fragile", static () => new Fragile())
-                .AddPartitionedGroup("orders", 2, static () => new BinaryCounter())
+                .AddGroup("orders", static () => new BinaryCounter())
                 .AddPersistence());
             builder.Services.AddDataProtection().PersistKeysToFileSystem(new DirectoryInfo(_directory["keys"]));
             builder.Services.AddAuthentication().AddCookie();

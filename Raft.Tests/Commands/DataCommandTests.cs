@@ -24,17 +24,16 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
     private readonly ConcurrentQueue<string> _delivered = new();
     private readonly Dictionary<string, string> _environment = [];
-    private Func<int, RaftClient> _slot = null!;
+    private RaftClient _client = null!;
     private volatile bool _isFixed;
-    private int _slowAttempts;
 
     [Fact]
     public async Task Deepest_row_that_can_be_stored_is_listed_traced_and_exported()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
-        await Assert.ThrowsAsync<RaftRequestException>(() => ApplyAsync(3, new Nest(64)));
-        await ApplyAsync(3, new Nest(62), new Nest(63));
+        await using var app = await StartAsync(directory, "shop");
+        await Assert.ThrowsAsync<RaftRequestException>(() => ApplyAsync(new Nest(64)));
+        await ApplyAsync(new Nest(62), new Nest(63));
 
         foreach (var command in (string[])["table rows .state", "table history .state", "table export"])
         {
@@ -47,15 +46,15 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Rows_are_counted_paged_traced_and_exported_alike_from_a_server_and_a_backup(bool isPartitioned)
+    public async Task Rows_are_counted_paged_traced_and_exported_alike_from_a_server_and_a_backup(bool isEncrypted)
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned, "shop");
+        await using var app = await StartAsync(directory, "shop");
         var large = new Put(2, "x", Width: 700_000);
-        await ApplyAsync(3, new Put(1, "first"), large, large with { Number = 3 }, large with { Number = 4 });
-        await ApplyAsync(3, new Put(1, "second"));
-        await ApplyAsync(900, new Put(5, "other"), large with { Number = 6 }, new Put(6, null));
-        await Assert.ThrowsAsync<RaftRequestException>(() => ApplyAsync(3, new Put(1, "throw")));
+        await ApplyAsync(new Put(1, "first"), large, large with { Number = 3 }, large with { Number = 4 });
+        await ApplyAsync(new Put(1, "second"));
+        await ApplyAsync(new Put(5, "other"), large with { Number = 6 }, new Put(6, null));
+        await Assert.ThrowsAsync<RaftRequestException>(() => ApplyAsync(new Put(1, "throw")));
 
         var table = JsonNode.Parse(await RunAsync("table list --json"))!["groups"]![0]!["tables"]![1]!;
         Assert.Equal(5, (int)table["rows"]!);
@@ -69,33 +68,30 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await RefuseAsync("table rows Notes ann,6", "no rows");
         await RefuseAsync("table rows Notes ann", "(string, integer)");
         await RefuseAsync("table rows notes", "only .state, Notes");
-        await RefuseAsync("table rows Notes --cursor 0.AAAA", "not a cursor");
+        await RefuseAsync("table rows Notes --cursor AAAA", "not a cursor");
 
         var file = Path.Combine(directory.Path, "backup");
         var live = Lines(await RunAsync("table export"));
-        _environment["Raft__Backup__EncryptionKey"] = isPartitioned ? new string('7', 64) : string.Empty;
+        _environment["Raft__Backup__EncryptionKey"] = isEncrypted ? new string('7', 64) : string.Empty;
         await RunAsync("backup create", file);
         await app.StopAsync();
-        Assert.Equal(isPartitioned ? 7 : 6, live.Length);
+        Assert.Equal(6, live.Length);
         Assert.Equal(live.Order(), Lines(await RunAsync("table export --backup", file)).Order());
         await RefuseAsync("table export notes --backup", "only of .state, Notes", file);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Spoiled_rows_are_put_back_and_later_writes_are_kept(bool isPartitioned)
+    [Fact]
+    public async Task Spoiled_rows_are_put_back_and_later_writes_are_kept()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned, "shop");
-        var slot = isPartitioned ? " --slot 3" : null;
-        await ApplyAsync(3, new Put(1, "good"), new Put(2, "good"), new Put(3, "é<\"😀", Width: 900_000), new Put(4, "good"));
+        await using var app = await StartAsync(directory, "shop");
+        await ApplyAsync(new Put(1, "good"), new Put(2, "good"), new Put(3, "é<\"😀", Width: 900_000), new Put(4, "good"));
         await File.WriteAllTextAsync(directory["old"], await RunAsync("table export"));
-        await ApplyAsync(3, new Put(1, "bad"), new Put(2, "bad"), new Put(3, "bad"), new Put(4, "later"));
+        await ApplyAsync(new Put(1, "bad"), new Put(2, "bad"), new Put(3, "bad"), new Put(4, "later"));
         var spoiled = Lines(await RunAsync("table export Notes")).Where(static line => line.Contains("bad", Ordinal));
         await File.WriteAllLinesAsync(directory["spoiled"], spoiled);
-        await RefuseAsync($"table put Notes ann,2 \"fixed\" --expect \"good\"{slot}", "expected value");
-        await RunAsync($"table put Notes ann,2 \"fixed\" --expect \"bad\"{slot}");
+        await RefuseAsync("table put Notes ann,2 \"fixed\" --expect \"good\"", "expected value");
+        await RunAsync("table put Notes ann,2 \"fixed\" --expect \"bad\"");
 
         string[] files = [directory["old"], "--replacing", directory["spoiled"]];
         await RefuseAsync("table import --dry-run", "2 would be written, 0 unchanged, 1 in conflict", files);
@@ -106,30 +102,27 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         var values = await PageAsync("table rows Notes", "value");
         Assert.Equal(["good", "fixed", "é<\"😀", "later"], values.Select(static value => value.TrimEnd()));
         Assert.Equal("(operator)", (await PageAsync("table history Notes ann,1", "command"))[0]);
-        await RunAsync($"table delete Notes ann,1{slot}");
+        await RunAsync("table delete Notes ann,1");
         await RefuseAsync("table rows Notes ann,1", "no rows");
-        await RefuseAsync($"table delete Notes ann,2{(isPartitioned ? null : " --slot 3")}", "partitioned");
         await RunAsync("table import --overwrite", directory["old"]);
         Assert.Equal(await File.ReadAllTextAsync(directory["old"]), await RunAsync("table export"));
     }
 
     [Fact]
-    public async Task Property_is_put_back_in_the_slot_of_each_row()
+    public async Task Property_of_the_root_state_is_put_back()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned: true, "shop");
-        await ApplyAsync(3, new Put(1, "good"));
-        await ApplyAsync(900, new Put(1, "good"), new Put(2, "good"));
+        await using var app = await StartAsync(directory, "shop");
+        await ApplyAsync(new Put(1, "good"), new Put(2, "good"));
         var old = await RunAsync("table export .state");
         await File.WriteAllTextAsync(directory["old"], old);
-        await ApplyAsync(3, new Put(1, "later"));
-        await ApplyAsync(900, new Put(1, "later"));
+        await ApplyAsync(new Put(1, "later"));
         await File.WriteAllTextAsync(directory["spoiled"], await RunAsync("table export .state"));
 
         string[] files = [directory["old"], "--replacing", directory["spoiled"]];
         var report = await RunAsync("table import --property Writes", files);
 
-        Assert.StartsWith("2 written", report, Ordinal);
+        Assert.StartsWith("1 written", report, Ordinal);
         Assert.Equal(old, await RunAsync("table export .state"));
     }
 
@@ -137,8 +130,8 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     public async Task Old_value_is_put_back_with_the_version_that_its_history_shows()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
-        await ApplyAsync(0, new Put(1, "good"), new Put(1, null));
+        await using var app = await StartAsync(directory, "shop");
+        await ApplyAsync(new Put(1, "good"), new Put(1, null));
 
         Assert.Equal(["", "0"], await PageAsync("table history Notes ann,1", "version"));
         await RefuseAsync("table put Notes ann,1 \"good\" --row-version 7", "0 written");
@@ -151,8 +144,8 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     public async Task Printed_row_survives_a_console_without_Unicode(string command)
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
-        await ApplyAsync(0, new Put(1, "é€😀"));
+        await using var app = await StartAsync(directory, "shop");
+        await ApplyAsync(new Put(1, "é€😀"));
 
         await using (var output = new StreamWriter(directory["rows"], append: false, Encoding.ASCII))
         {
@@ -166,7 +159,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     public async Task Import_names_its_bad_line_and_continues_when_repeated()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned: false, "shop");
+        await using var app = await StartAsync(directory, "shop");
 
         // The keys are too long for a URL, and the rows too many for one transaction or page.
         var name = new string('k', 8000);
@@ -186,17 +179,15 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(lines, Lines(await RunAsync("table export Notes")));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Release_is_checked_against_a_backup(bool isPartitioned)
+    [Fact]
+    public async Task Release_is_checked_against_a_backup()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned, "shop");
-        await ApplyAsync(3, new Put(1, "first"));
+        await using var app = await StartAsync(directory, "shop");
+        await ApplyAsync(new Put(1, "first"));
         await RunAsync("outbox pause");
-        await ApplyAsync(3, new Plan("audit", Days: 1), new Mail("ann", 1));
-        await ApplyAsync(900, new Put(5, ""));
+        await ApplyAsync(new Plan("audit", Days: 1), new Mail("ann", 1));
+        await ApplyAsync(new Put(5, ""));
         var file = Path.Combine(directory.Path, "backup");
         await RunAsync("backup create", file);
         var check = new ReleaseCheck(file);
@@ -211,15 +202,13 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await Assert.ThrowsAsync<InvalidDataException>(() => check.ReadBackupAsync("bank", static () => new Shop()));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Parked_messages_and_timers_are_listed_retried_and_dropped_by_filter(bool isPartitioned)
+    [Fact]
+    public async Task Parked_messages_and_timers_are_listed_retried_and_dropped_by_filter()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned, "shop");
-        await ApplyAsync(3, new Mail("ann", 2), new Plan("due", Days: 0), new Plan("later", Days: 9));
-        await ApplyAsync(900, new Mail("bob", 2500), new Mail("bob", 2500), new Mail("cy", 1), new Plan("later", Days: 9));
+        await using var app = await StartAsync(directory, "shop");
+        await ApplyAsync(new Mail("ann", 2), new Plan("due", Days: 0), new Plan("later", Days: 9));
+        await ApplyAsync(new Mail("bob", 2500), new Mail("bob", 2500), new Mail("cy", 1));
         await AwaitCountAsync("outbox", "parked", 3);
         await AwaitCountAsync("timer", "parked", 1);
 
@@ -235,7 +224,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
         _isFixed = true;
         await RunAsync("outbox pause");
-        await ApplyAsync(1023, new Mail("dan", 1), new Put(0, "fixed"));
+        await ApplyAsync(new Mail("dan", 1), new Put(0, "fixed"));
         Assert.StartsWith("requeued 2 ", await RunAsync("outbox retry --parked"), Ordinal);
         Assert.True((bool)(await ListAsync("outbox list"))["isPaused"]!);
         Assert.Empty(_delivered);
@@ -245,18 +234,12 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
         var due = (DateTimeOffset)(await ListAsync("timer list --prefix lat"))["next"]![0]!["dueAt"]!;
         Assert.InRange((due - TimeProvider.System.GetUtcNow()).TotalDays, 8.9, 9.1);
-        await ApplyAsync(3, new Put(0, "fixed"));
+        await ApplyAsync(new Put(0, "fixed"));
         Assert.StartsWith("requeued 1 ", await RunAsync("timer retry --all"), Ordinal);
-        if (isPartitioned)
-        {
-            await RefuseAsync("timer drop later", "--slot 3 or --slot 900");
-            await RunAsync("timer drop later --slot 3");
-        }
-
         await RunAsync("timer drop later");
         foreach (var selection in (string[])["runaway", "--type Repeat --yes", "--prefix run --yes"])
         {
-            await ApplyAsync(3, new Repeat());
+            await ApplyAsync(new Repeat());
             Assert.StartsWith("dropped 1 ", await RunAsync($"timer drop {selection}"), Ordinal);
         }
 
@@ -264,15 +247,13 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await app.StopAsync();
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Restored_copy_is_announced_as_paused_and_never_mistaken_for_its_original(bool isPartitioned)
+    [Fact]
+    public async Task Restored_copy_is_announced_as_paused_and_never_mistaken_for_its_original()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned, "shop", "copy");
+        await using var app = await StartAsync(directory, "shop", "copy");
         var file = Path.Combine(directory.Path, "backup");
-        await ApplyAsync(3, new Mail("ann", 1), new Put(1, "kept"));
+        await ApplyAsync(new Mail("ann", 1), new Put(1, "kept"));
         await RunAsync("outbox list");
         await RunAsync("backup create --group shop", file);
 
@@ -292,12 +273,10 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await RefuseAsync("outbox drop", "add --group copy", id);
         await RunAsync("outbox drop --group copy", id);
 
-        // The backup has nothing in this slot.
         _isFixed = true;
         var runtime = app.Services.GetRequiredService<RaftRuntime>();
-        var unused = isPartitioned ? runtime.GetPartitionClient("copy").ForSlot(7) : runtime.GetClient("copy");
-        await unused.ApplyAsync(new Mail("bob", 1), Timeout);
-        await ApplyAsync(7, new Mail("cy", 1));
+        await runtime.GetClient("copy").ApplyAsync(new Mail("bob", 1), Timeout);
+        await ApplyAsync(new Mail("cy", 1));
         await AwaitAssertAsync(() => Assert.Contains("cy 0", _delivered), Timeout);
         Assert.Equal(["cy 0"], _delivered);
         await RunAsync("outbox resume --group copy");
@@ -306,38 +285,19 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Message_whose_attempts_are_interrupted_by_moves_is_not_parked()
-    {
-        using var directory = new TemporaryDirectory();
-        await using var app = await StartAsync(directory, isPartitioned: true, "shop");
-        var partitions = app.Services.GetRequiredService<RaftRuntime>().GetPartitionClient("shop");
-        await ApplyAsync(1023, new Mail("slow", 1));
-
-        for (var attempts = 1; attempts <= 3; attempts++)
-        {
-            await AwaitAssertAsync(() => Assert.Equal(attempts, _slowAttempts), Timeout / 4);
-            await AwaitAssertAsync(
-                async () => await partitions.SplitAsync((await partitions.GetMapAsync()).Owners[1023]), Timeout);
-        }
-
-        await AwaitCountAsync("outbox", "parked", 0);
-        await app.StopAsync();
-    }
-
-    [Fact]
     public async Task Compacted_log_limits_the_history_and_is_inspected_with_readable_keys_timers_and_messages()
     {
         using var directory = new TemporaryDirectory();
         var text = new string('y', 500);
-        await using (var app = await StartAsync(directory, isPartitioned: false, "shop"))
+        await using (var app = await StartAsync(directory, "shop"))
         {
             for (var round = 0; round < 4; round++)
             {
-                await ApplyAsync(0, [.. Enumerable.Range(0, 20).Select(static n => new Put(1, $"{n}"))]);
+                await ApplyAsync([.. Enumerable.Range(0, 20).Select(static n => new Put(1, $"{n}"))]);
                 await RunAsync("replica snapshot");
             }
 
-            await ApplyAsync(0, new Put(2, text), new Mail("ann", 1), new Plan("later", Days: 9));
+            await ApplyAsync(new Put(2, text), new Mail("ann", 1), new Plan("later", Days: 9));
             Assert.Contains("compacted", (await TryAsync("table history Notes ann,1")).Error, Ordinal);
             await app.StopAsync();
         }
@@ -352,7 +312,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
     private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    private async Task<WebApplication> StartAsync(TemporaryDirectory directory, bool isPartitioned, params string[] groups)
+    private async Task<WebApplication> StartAsync(TemporaryDirectory directory, params string[] groups)
     {
         _environment["Raft__Group"] = groups[0];
         _environment["Raft__ServerId"] = "n1";
@@ -368,41 +328,28 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
             raft.AddOutboxHandler<Receipt>(DeliverAsync, new() { MaxAttempts = 1 });
             foreach (var group in groups)
             {
-                _ = isPartitioned ? raft.AddPartitionedGroup<Shop>(group, 2) : raft.AddGroup<Shop>(group);
+                raft.AddGroup<Shop>(group);
             }
         });
         var app = builder.Build();
         app.MapRaft();
         await app.StartAsync();
-        var runtime = app.Services.GetRequiredService<RaftRuntime>();
-        foreach (var group in groups.Where(_ => isPartitioned))
-        {
-            await runtime.GetPartitionClient(group).ForSlot(3).ApplyAsync(new Mail("nobody", 0), Timeout);
-            await runtime.GetPartitionClient(group).ForSlot(900).ApplyAsync(new Mail("nobody", 0), Timeout);
-        }
-
-        _slot = slot => isPartitioned ? runtime.GetPartitionClient(groups[0]).ForSlot(slot) : runtime.GetClient(groups[0]);
+        _client = app.Services.GetRequiredService<RaftRuntime>().GetClient(groups[0]);
         _environment["RAFT_URL"] = $"{app.Urls.First()}/raft";
         return app;
     }
 
     private Task DeliverAsync(OutboxMessage<Receipt> message, CancellationToken cancellationToken)
     {
-        if (message.Body.Text == "slow 0")
-        {
-            Interlocked.Increment(ref _slowAttempts);
-            return Task.Delay(System.Threading.Timeout.Infinite, cancellationToken);
-        }
-
         _delivered.Enqueue(_isFixed ? message.Body.Text : throw new IOException("refused"));
         return Task.CompletedTask;
     }
 
-    private async Task ApplyAsync(int slot, params IRaftCommand[] commands)
+    private async Task ApplyAsync(params IRaftCommand[] commands)
     {
         foreach (var command in commands)
         {
-            await _slot(slot).ApplyAsync(command, Timeout);
+            await _client.ApplyAsync(command, Timeout);
         }
     }
 

@@ -135,7 +135,7 @@ public sealed class ActorClientTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Watch_that_cannot_deliver_true_rows_ends_with_the_reason_and_frees_its_slot()
+    public async Task Watch_that_cannot_deliver_true_rows_ends_with_the_reason_and_no_longer_counts_towards_the_limit()
     {
         await using var runtime = Start(static client => client with { MaxWatches = 1 });
         var client = runtime.GetClient("shelf");
@@ -162,17 +162,6 @@ public sealed class ActorClientTests(ITestOutputHelper output)
             Assert.Equal(WatchEnd.Refused, ended.End);
             Assert.Contains(reason, ended.Reason, StringComparison.Ordinal);
         }
-    }
-
-    [Fact]
-    public async Task Slot_refuses_a_typed_watch_instead_of_ignoring_it()
-    {
-        await using var runtime = RaftRuntime.Start(
-            static raft => raft.AddPartitionedGroup<Shelf>("shelf", 1).UseTemporaryServer(), loggers: NullLoggerFactory.Instance);
-
-        runtime.GetPartitionClient("shelf").For("a").Actor.Tell(new FollowTable<string, int>(TestActor, Shelf.Table));
-
-        Assert.Equal(WatchEnd.Refused, (await ExpectMsgAsync<WatchEnded>()).End);
     }
 
     /// <summary>Containers start one after another, so a process may watch long before its group has a leader.</summary>

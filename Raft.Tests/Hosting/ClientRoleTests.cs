@@ -1,12 +1,8 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Transport.Identity;
 using Raft.Host.Settings;
 using Raft.Hosting;
-using Raft.Partitions.Messages;
-using Raft.Partitions.StateMachine;
-using Raft.Persistence;
 using Raft.Tables.Formats;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -22,7 +18,7 @@ public sealed class ClientRoleTests
     {
         using var directory = new TemporaryDirectory();
         await HostCommands.RunAsync(
-            "certificates", "--out", directory.Path, "--group", "plain,sharded,typed", "--servers", "n1=127.0.0.1",
+            "certificates", "--out", directory.Path, "--group", "plain,typed", "--servers", "n1=127.0.0.1",
             "--clients", "viewer=127.0.0.1,app=127.0.0.1,anna=127.0.0.1");
         var ports = HostGroup.FreePorts(4);
         await using var server = Start("n1", 0);
@@ -32,18 +28,13 @@ public sealed class ClientRoleTests
         Func<RaftRuntime, Task>[] administration =
         [
             static client => client.GetDictionary<string, int>("plain").SetQuotaAsync(1 << 20),
-            static client => client.GetDictionary<string, int>("sharded").SetQuotaAsync(1 << 20),
             static client => client.GetClient("typed").ReadAsync(DataFormat.WriteQuery(new(DataSubject.Outbox))),
             static client => client.Backups.WriteAsync(Stream.Null),
-            static client => client.GetPartitionClient("sharded").SplitAsync(1),
         ];
 
-        foreach (var name in new[] { "plain", "sharded" })
-        {
-            await app.GetDictionary<string, int>(name).SetAsync("a", 1);
-            await RefusedAsync("write", viewer.GetDictionary<string, int>(name).SetAsync("a", 2));
-            Assert.Equal(1, (await viewer.GetDictionary<string, int>(name).GetAsync("a"))!.Value);
-        }
+        await app.GetDictionary<string, int>("plain").SetAsync("a", 1);
+        await RefusedAsync("write", viewer.GetDictionary<string, int>("plain").SetAsync("a", 2));
+        Assert.Equal(1, (await viewer.GetDictionary<string, int>("plain").GetAsync("a"))!.Value);
 
         await app.GetClient("typed").ApplyAsync(new Commands.DataCommandTests.Put(1, "x", Width: 1_000_000));
         var rows = await anna.GetClient("typed").ReadAsync(DataFormat.WriteQuery(new(DataSubject.Rows) { Table = "Notes" }));
@@ -74,24 +65,12 @@ public sealed class ClientRoleTests
                 static raft => raft.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }")
                     .ConfigureClients(static client => client with { Timeout = TimeSpan.FromMinutes(1) })
                     .AddDictionary<string, int>("plain", "plain")
-                    .AddGroup<Commands.DataCommandTests.Shop>("typed")
-                    .AddDictionary<string, int>("sharded", partitions: 1, "sharded"),
+                    .AddGroup<Commands.DataCommandTests.Shop>("typed"),
                 new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
         }
 
         static async Task RefusedAsync(string role, Task request) => Assert.Contains(
             $"requires the role {role}", (await Assert.ThrowsAnyAsync<Exception>(() => request)).Message);
-    }
-
-    [Fact]
-    public void Command_for_a_foreign_slot_cannot_control_an_entity_partition()
-    {
-        using var directory = new TemporaryDirectory();
-        using var partition = new FixedPartitionMachine(new EntityLog(), new PayloadCodec([]));
-        partition.Open(directory.Path);
-        var control = PartitionJson.Write<PartitionCommand>(new StartPartitionEpoch());
-
-        Assert.True(SlotEnvelope.IsRefusal(partition.Apply(new Command(1, 1, control, null, SlotEnvelope.Wrap(7, []), 0))));
     }
 
     [Fact]

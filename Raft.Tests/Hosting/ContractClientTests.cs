@@ -2,7 +2,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging.Abstractions;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Hosting;
-using Raft.Partitions;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting;
@@ -18,13 +17,12 @@ public sealed class ContractClientTests
     {
         await using var server = StartServer();
         var address = AddressOf(server);
-        await using var built = StartClient(server, "till", "tills");
+        await using var built = StartClient(server, "till");
         using var system = RaftSystem.CreateClient(
             "plain", "akka { loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }", typeof(Pay));
         var plain = RaftClient.Start(system, new() { Group = "till", Contacts = [$"{address}"] });
-        var partitions = PartitionClient.Start(system, new() { Group = "tills", Contacts = [$"{address}"] });
 
-        IRaftGroup[] groups = [built.GetClient("till"), built.GetPartitionClient("tills").For("a"), plain, partitions.For("b")];
+        IRaftGroup[] groups = [built.GetClient("till"), plain];
         foreach (var group in groups)
         {
             Assert.Equal(new Paid(2), await group.ApplyAsync(new Pay(2), Timeout));
@@ -39,28 +37,21 @@ public sealed class ContractClientTests
 
     [Theory]
     [Trait("Category", LongTest.Category)]
-    [InlineData("till", "tills", null, null)]
-    [InlineData("tills", "till", "group 'tills' is partitioned", "group 'till' is not partitioned")]
-    [InlineData("locks", "tally", "group 'locks' runs the state machine 'locks'", "group 'tally' runs the state machine 'Tally'")]
-    public async Task Client_is_ready_only_if_the_group_is_of_its_kind_and_handles_one_of_its_requests(
-        string plain, string partitioned, string? plainProblem, string? partitionedProblem)
+    [InlineData("till", null)]
+    [InlineData("locks", "group 'locks' runs the state machine 'locks'")]
+    [InlineData("tally", "group 'tally' runs the state machine 'Tally'")]
+    public async Task Client_is_ready_only_if_the_group_handles_one_of_its_requests(string group, string? problem)
     {
         await using var server = StartServer();
         await server.GetClient("till").ApplyAsync(new Pay(1), Timeout);
-        await server.GetPartitionClient("tills").For("a").ApplyAsync(new Pay(1), Timeout);
-        await server.GetPartitionClient("tally").For("a").ReadAsync(new GetTotal(), timeout: Timeout);
+        await server.GetClient("tally").ReadAsync(new GetTotal(), timeout: Timeout);
         await server.GetClient("locks").RequestAsync<LeaderVerified>(new VerifyLeader(), Timeout);
-        await using var client = StartClient(server, plain, partitioned);
+        await using var client = StartClient(server, group);
+        var check = RaftHealthCheck.AllOf(client.Builder).Single(candidate => candidate.Name == $"raft-{group}-ready");
 
-        Assert.Equal(plainProblem, await FindProblemAsync(plain));
-        Assert.Equal(partitionedProblem, await FindProblemAsync(partitioned));
+        var result = await check.RunAsync(client, CancellationToken.None);
 
-        async Task<string?> FindProblemAsync(string group)
-        {
-            var check = RaftHealthCheck.AllOf(client.Builder).Single(one => one.Name == $"raft-{group}-ready");
-            var result = await check.RunAsync(client, CancellationToken.None);
-            return result.Status == HealthStatus.Healthy ? null : result.Description!.Split(',')[0];
-        }
+        Assert.Equal(problem, result.Status == HealthStatus.Healthy ? null : result.Description!.Split(',')[0]);
     }
 
     [Fact]
@@ -85,13 +76,11 @@ public sealed class ContractClientTests
     private static Address AddressOf(RaftRuntime server) => ((ExtendedActorSystem)server.ActorSystem).Provider.DefaultAddress;
 
     private static RaftRuntime StartServer() => RaftRuntime.Start(
-        static raft => raft.AddGroup<Till>("till").AddPartitionedGroup<Till>("tills", 2)
-            .AddLocks().AddPartitionedGroup<Tally>("tally", 1).UseTemporaryServer(),
+        static raft => raft.AddGroup<Till>("till").AddLocks().AddGroup<Tally>("tally").UseTemporaryServer(),
         loggers: NullLoggerFactory.Instance);
 
-    private static RaftRuntime StartClient(RaftRuntime server, string plain, string partitioned) => RaftRuntime.Start(
-        raft => raft.AddClient(plain, typeof(Pay), typeof(OfNewerRelease)).AddPartitionedClient(partitioned, typeof(Pay))
-            .ConfigureHealthChecks(new() { Timeout = Timeout }),
+    private static RaftRuntime StartClient(RaftRuntime server, string group) => RaftRuntime.Start(
+        raft => raft.AddClient(group, typeof(Pay), typeof(OfNewerRelease)).ConfigureHealthChecks(new() { Timeout = Timeout }),
         RaftConfigurationTests.Of($"Servers=local@127.0.0.1:{AddressOf(server).Port}", "Address=127.0.0.1:0"),
         NullLoggerFactory.Instance);
 

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Configuration;
 using Raft.Backups;
 using Raft.Host.Settings;
 using Raft.Hosting;
-using Raft.Partitions.Model;
 using Raft.Persistence.Client;
 using Raft.Settings;
 using Raft.Tests.Architecture;
@@ -29,9 +28,8 @@ public sealed class DeclaredSettingsTests
     {
         [typeof(RaftSettings)] = RaftSettings.Create,
         [typeof(RaftStorageSettings)] = RaftStorageSettings.Create,
-        [typeof(PartitionSettings)] = PartitionSettings.Read,
         [typeof(BackupSettings)] = static config => BackupSettings.Read(config, ["default"])!,
-        [typeof(EntitySettings)] = static config => new EntitySettings(config, "entities", partitions: 0),
+        [typeof(EntitySettings)] = static config => new EntitySettings(config, "entities"),
         [typeof(HostSettings)] = HostSettings.Create,
     };
 
@@ -114,7 +112,6 @@ public sealed class DeclaredSettingsTests
 
     private static (string Text, object Value) OtherValue(DeclaredSetting setting, object? value) => value switch
     {
-        _ when setting.Path == "raft.partitions.replicas" => ("5", 5),
         null => ("7", 7),
         int number => (Format(setting, number + 1), number + 1),
         long number => (Format(setting, number + 1), number + 1),

@@ -2,7 +2,6 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Hosting;
 using Raft.Locks;
-using Raft.Partitions;
 using Raft.Tests.AspNetCore;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Hosting.ContractClientTests;
@@ -25,7 +24,7 @@ public sealed class DesignTimeToolTests
         builder.Services.AddAkka("shop", static _ => { }).AddRaft(raft =>
         {
             raft.Tool = new DesignTimeTool("a generator");
-            raft.AddGroup<Till>("a").AddGroup<Till>("b").AddPartitionedGroup<Till>("c", 2);
+            raft.AddGroup<Till>("a").AddGroup<Till>("b");
             raft.AddLocks().AddSharedSettings(builder.Configuration);
             _ = sharesSystem ? raft.UseApplicationActorSystem("shop") : raft.AddPersistence();
         });
@@ -34,7 +33,6 @@ public sealed class DesignTimeToolTests
 
         await app.StartAsync().WaitAsync(TimeSpan.FromMinutes(1));
 
-        app.Services.GetRequiredService<PartitionClient>();
         app.Services.GetRequiredService<CoordinationClient>();
         var failure = await Assert.ThrowsAsync<RaftRequestException>(
             () => app.Services.GetRequiredService<IRaftGroup>().ApplyAsync(new Pay(1), TimeSpan.FromSeconds(2)));

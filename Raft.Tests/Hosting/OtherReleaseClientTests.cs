@@ -9,25 +9,23 @@ public sealed class OtherReleaseClientTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
-    [Theory]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Old_client_gets_true_values_or_a_failure_and_the_new_release_converts(bool isPartitioned)
+    public async Task Old_client_gets_true_values_or_a_failure_and_the_new_release_converts()
     {
         await using var server = RaftRuntime.Start(
-            raft => (isPartitioned ? raft.AddPartitionedGroup<Shop>("shop", 1) : raft.AddGroup<Shop>("shop"))
+            static raft => raft.AddGroup<Shop>("shop")
                 .UseTemporaryServer()
                 .AddHocon("raft.state-machine.max-version = 0"),
             loggers: NullLoggerFactory.Instance);
         var port = ((ExtendedActorSystem)server.ActorSystem).Provider.DefaultAddress.Port;
         Type[] contracts = [typeof(Put<Euros>), typeof(Get<Euros>)];
         await using var client = RaftRuntime.Start(
-            raft => _ = isPartitioned ? raft.AddPartitionedClient("shop", contracts) : raft.AddClient("shop", contracts),
+            raft => raft.AddClient("shop", contracts),
             RaftConfigurationTests.Of($"Servers=local@127.0.0.1:{port}", "Address=127.0.0.1:0"),
             NullLoggerFactory.Instance);
-        var own = GroupOf(server);
-        var old = GroupOf(client);
+        var own = server.GetClient("shop");
+        var old = client.GetClient("shop");
         await own.ApplyAsync(new Put<Cents>(new(600)), Timeout);
         var (_, revision) = await own.ReadWithRevisionAsync(new Get<Cents>(), Timeout);
 
@@ -39,9 +37,6 @@ public sealed class OtherReleaseClientTests
         Assert.Contains("'Price' is stored as long, but is decimal", query.Message);
         Assert.Equal(new Cents(700), await WatchAsync<Cents>(own, revision));
         Assert.Equal(new Euros(7), await WatchAsync<Euros>(old, revision));
-
-        IRaftGroup GroupOf(RaftRuntime runtime) =>
-            isPartitioned ? runtime.GetPartitionClient("shop").For("a") : runtime.GetClient("shop");
     }
 
     private static async Task<TRow?> WatchAsync<TRow>(IRaftGroup group, long after)

@@ -7,9 +7,7 @@ using Microsoft.Extensions.Logging;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Locks;
-using Raft.Partitions;
 using Raft.Persistence;
-using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence;
 using Raft.Tests.Processes;
@@ -34,20 +32,11 @@ public sealed class RaftBuilderTests : IDisposable
         ["call AddLocks too"] = static raft => raft.AddDictionary<int, int>("d").AddAkkaLease(),
         ["the group may need"] =
             static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
-        ["partitions require the 'files' provider"] = static raft =>
-            raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
-        ["unique index 'by-email' of Customers"] = static raft => raft.AddPartitionedGroup<ShopExample.Shop>("shop", 2),
-        ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),
-        ["can be located only through Contacts"] =
-            static raft => raft.AddLocks(partitions: 2).ConfigureClients(static client => client with { ClusterRole = "raft" }),
         ["does not combine with ClusterRole"] =
             static raft => raft.AddPersistence().ConfigureClients(static client => client with { ClusterRole = "raft" }),
-        ["the directory of a partition of 'locks'"] =
-            static raft => raft.AddLocks(partitions: 2).AddGroup("locks.p1", static () => new Counter()),
         ["all groups share one port"] = static raft => raft.AddLocks().AddGroup("other", static () => new Counter())
             .AddHocon("""raft.groups.other.servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:1" }]"""),
         ["the process has no such group, only locks"] = static raft => raft.AddLocks().AddHocon("raft.groups.lock {}"),
-        ["Raft:Partitions:Replicas = '4'"] = static raft => raft.AddLocks(partitions: 2).AddHocon("raft.partitions.replicas = 4"),
     };
 
     private readonly TemporaryDirectory _directory = new();
@@ -55,21 +44,6 @@ public sealed class RaftBuilderTests : IDisposable
     public static TheoryData<string> Refusals => [.. InvalidCombinations.Keys];
 
     public void Dispose() => _directory.Dispose();
-
-    [Theory]
-    [InlineData("new")]
-    [InlineData("existing")]
-    public void Partitions_that_are_added_after_AddRaft_has_returned_get_a_client(string group)
-    {
-        var services = new ServiceCollection();
-        RaftBuilder? builder = null;
-        services.AddRaft(raft => builder = raft.AddDictionary<string, int>("first", "existing"));
-
-        builder!.AddDictionary<string, long>("second", partitions: 2, group);
-
-        Assert.Contains(services, static service => service.ServiceType == typeof(PartitionClient) && !service.IsKeyedService);
-        Assert.Contains(services, service => service.ServiceType == typeof(PartitionClient) && group.Equals(service.ServiceKey));
-    }
 
     [Fact]
     [Trait("Category", LongTest.Category)]
@@ -85,7 +59,6 @@ public sealed class RaftBuilderTests : IDisposable
             var actor = services.GetRequiredService<IRequiredActor<Counter>>().ActorRef;
 
             Assert.Equal(start, (await actor.Ask<Applied>(new Apply(One), Timeout)).Result);
-            Assert.Equal(start, (await services.GetRequiredService<PartitionClient>().For("a").ApplyAsync(One, Timeout)).Result);
             Assert.Equal(start, await services.GetRequiredService<CoordinationClient>().AddAsync("counter", 1));
             Assert.Equal(start - 1, (await prices.GetAsync("tea"))?.Value ?? 0);
             await prices.SetAsync("tea", start);
@@ -159,8 +132,6 @@ public sealed class RaftBuilderTests : IDisposable
         Assert.Contains("AddGroup has already added", Assert.Throws<ArgumentException>(() => raft.AddLocks("Stock")).Message);
         Assert.Throws<ArgumentException>(() => raft.AddDictionary<int, int>("e", "stock"));
         Assert.Throws<ArgumentException>(() => raft.AddDictionary<int, int>("d", "another"));
-        Assert.Throws<ArgumentException>(
-            () => raft.AddDictionary<int, int>("f", partitions: 2).AddDictionary<int, int>("g", partitions: 3));
     }
 
     [Fact]
@@ -318,11 +289,10 @@ public sealed class RaftBuilderTests : IDisposable
 
     private static void AddEverything(RaftBuilder raft) => raft
         .AddGroup("stock", static () => new Counter())
-        .AddPartitionedGroup("orders", 2, static () => new Counter())
         .AddDictionary<string, long>("prices")
-        .AddLocks(partitions: 2)
+        .AddLocks()
         .AddAkkaLease()
-        .AddPersistence(partitions: 2);
+        .AddPersistence();
 
     private static IServiceCollection AddAkka(IServiceCollection services) => services.AddAkka(
         "app", static akka => akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend));

@@ -88,6 +88,8 @@ public sealed class RaftConfigurationTests
 
     [Theory]
     [InlineData("HartbeatTimeout=1s", "Raft:HartbeatTimeout is not a known setting; the closest match is Raft:HeartbeatTimeout")]
+    [InlineData("Unknown:Interval=1s", "Raft:Unknown is not a known setting")]
+    [InlineData("Hocon=raft.unknown { interval = 1s }", "In HOCON, raft.unknown is not a known setting")]
     [InlineData("HeartbeatTimeout=5", "Raft:HeartbeatTimeout = '5': use a duration")]
     [InlineData("PreVote=maybe", "Raft:PreVote = 'maybe': use true or false")]
     [InlineData("Snapshots:Retain=many", "Raft:Snapshots:Retain = 'many': use a whole number")]

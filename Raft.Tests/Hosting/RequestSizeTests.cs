@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Configuration;
 using Raft.Hosting;
-using Raft.Partitions.StateMachine;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -80,7 +79,7 @@ public sealed class RequestSizeTests
 
         public object? Query(object query) => (int)query < 0 ? new byte[-(int)query] : new Page(new string('x', (int)query));
 
-        public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([]);
+        public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(static _ => { });
 
         public IStateMachineRestore BeginRestore() => throw new NotSupportedException();
     }

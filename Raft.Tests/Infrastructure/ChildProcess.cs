@@ -75,9 +75,9 @@ public sealed class ChildProcess : IDisposable
             return Hosting.Backups.DisasterDrillTests.RunServer();
         }
 
-        if (arguments is ["notes", ..])
+        if (arguments is [Processes.ClusterPowerLossTests.Command, ..])
         {
-            return Partitions.PartitionKillTests.RunServer();
+            return Processes.ClusterPowerLossTests.RunServer();
         }
 
         if (arguments is not ["hold-storage", var provider, var directory, var connectionString, var group, var server])

@@ -8,8 +8,8 @@ public sealed class SlowestFirst : ITestCollectionOrderer
     private static readonly string[] Slowest =
     [
         nameof(Persistence.Migration.SqlImportTests), nameof(Simulation.ScenarioFileTests),
-        nameof(Partitions.PartitionHostingTests), nameof(Actors.StateMachine.Verifying.ErasureTests),
-        nameof(Actors.Node.Applying.PaceTests), nameof(Actors.Client.ClientInClusterTests),
+        nameof(Actors.StateMachine.Verifying.ErasureTests), nameof(Actors.Node.Applying.PaceTests),
+        nameof(Actors.Client.ClientInClusterTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections

@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Packages;
 
-/// <summary>Tests that an application loads the typed layer and partitions only if it uses them.</summary>
+/// <summary>Tests that an application loads the typed layer only if it uses it.</summary>
 public sealed class LoadedPackagesTests
 {
     private const string Project = "Raft.Tests.Layers";
@@ -14,7 +14,6 @@ public sealed class LoadedPackagesTests
     [InlineData("plain", "")]
     [InlineData("hosted", "")]
     [InlineData("typed", "Raft.Tables")]
-    [InlineData("partitioned", "Raft.Partitions Raft.Tables")]
     public async Task Application_loads_only_the_layers_that_it_uses(string application, string expected)
     {
         var program = Path.Combine(RepositoryFiles.OutputOf(Project), $"{Project}.dll");

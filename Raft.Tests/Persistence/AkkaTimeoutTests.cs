@@ -40,7 +40,7 @@ public sealed class AkkaTimeoutTests
             ShardingProducerController.Settings.Create(system).ProducerControllerSettings.DurableQueueRequestTimeout,
         ];
 
-        var writeTimeout = RaftPersistence.Get(system).Groups.Settings.WriteTimeout;
+        var writeTimeout = RaftPersistence.Get(system).Group.Settings.WriteTimeout;
         Assert.All(timeouts, timeout => Assert.True(timeout > writeTimeout, $"{timeout}"));
         Assert.Equal(10, producer.DurableQueueRetryAttempts);
     }

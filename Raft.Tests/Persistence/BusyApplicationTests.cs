@@ -27,7 +27,7 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
             from address in @group.Addresses
             select system.ActorSelection(address + Server).Ask<RaftStatus>(new GetStatus(), EntityGroup.WaitTimeout));
         await Task.WhenAll(Enumerable.Range(0, 3).Select(
-            server => group[server].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics())));
+            server => group[server].Group.ReadAsync<EntityStatistics>(new ReadStatistics())));
 
         // Block the thread pool for longer than any election timeout, to show that the heartbeat timers also keep firing.
         using var blocked = new BlockedPool();

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Persistence.Messages;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -39,11 +40,10 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     /// <summary>Configures a group on free loopback ports, without starting it.</summary>
     /// <param name="servers">The number of servers.</param>
     /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
-    /// <param name="partitions">The number of partitions, or 0 for a single unpartitioned group.</param>
-    internal EntityGroup(int servers, string settings, int partitions = 0)
+    internal EntityGroup(int servers, string settings)
     {
         _servers = new EntityProcess[servers];
-        _settings = $"{CommonConfig}\ntest.partitions = {partitions}\nraft {{\n{settings}\n}}";
+        _settings = $"{CommonConfig}\nraft {{\n{settings}\n}}";
         Addresses = [.. HostGroup.FreePorts(servers).Select(static port => $"akka.tcp://raft@127.0.0.1:{port}")];
     }
 
@@ -71,27 +71,16 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
         }
         """;
 
-    public string StateDirectoryOf(int server, string group) => _directory[$"{server}", group, $"{server}", "state"];
-
     public void Start(int server) => _servers[server] = EntityProcess.Start(ConfigOf(server));
 
     /// <summary>Deletes the data of a stopped server.</summary>
     public void Wipe(int server) => Directory.Delete(_directory[$"{server}"], recursive: true);
 
-    /// <summary>Deletes the directories of those groups on a stopped server whose names match.</summary>
-    public void Wipe(int server, Func<string, bool> isLost)
-    {
-        foreach (var group in new DirectoryInfo(_directory[$"{server}"]).GetDirectories().Where(group => isLost(group.Name)))
-        {
-            group.Delete(recursive: true);
-        }
-    }
-
     public async Task InitializeAsync()
     {
         Array.ForEach([.. Enumerable.Range(0, _servers.Length)], Start);
         Application = new Application(this[0]);
-        await this[0].Groups.ReadStatisticsAsync(CancellationToken.None);
+        await this[0].Group.ReadAsync<EntityStatistics>(new ReadStatistics());
     }
 
     public async Task DisposeAsync()

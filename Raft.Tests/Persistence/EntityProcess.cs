@@ -1,16 +1,13 @@
 using Akka.Configuration;
 using Raft.Backups;
 using Raft.Hosting;
-using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 
 namespace Raft.Tests.Persistence;
 
-/// <summary>
-/// A runtime that hosts only entities. The test-only key <c>test.partitions</c> sets the number of partitions.
-/// </summary>
+/// <summary>A runtime that hosts only entities.</summary>
 public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
 {
     public RaftRuntime Runtime => runtime;
@@ -21,14 +18,11 @@ public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
 
     public RaftClient Client => Store.Client;
 
-    public PartitionClient? Partitions => Store.Partitions;
-
-    internal EntityGroups Groups => Store.Groups;
+    internal EntityClient Group => Store.Group;
 
     public static implicit operator EntityStore(EntityProcess process) => process.Store;
 
-    public static EntityProcess Start(Config config) =>
-        new(RaftRuntime.Start(raft => raft.AddHocon(config).AddPersistence(partitions: config.GetInt("test.partitions"))));
+    public static EntityProcess Start(Config config) => new(RaftRuntime.Start(raft => raft.AddHocon(config).AddPersistence()));
 
     /// <summary>Restores a backup archive from a file.</summary>
     public async Task<BackupManifest> RestoreAsync(string file)
@@ -40,8 +34,7 @@ public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
     /// <summary>
     /// Forces a group's only server to commit its state, as every query that runs on a background thread does.
     /// </summary>
-    public Task CommitAsync() =>
-        Task.WhenAll(Groups.All.Select(static group => group.ReadAsync<EntityPage>(new ReadEntities(0, 1024))));
+    public Task CommitAsync() => Group.ReadAsync<EntityPage>(new ReadEntities(0, 1024));
 
     public ValueTask DisposeAsync() => runtime.DisposeAsync();
 
@@ -49,9 +42,8 @@ public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
     internal EntitySettings SettingsWith(string hocon) => new(
         ConfigurationFactory.ParseString($"raft.client-only = on\nraft.persistence {{\n{hocon}\n}}")
             .WithFallback(runtime.Settings.Config),
-        "entities",
-        partitions: 0);
+        "entities");
 
     /// <summary>Returns a store that uses a different client, through which a test injects faults.</summary>
-    internal EntityStore StoreWith(EntityClient entities) => new(Client, new EntityGroups([entities], null));
+    internal EntityStore StoreWith(EntityClient entities) => new(Client, entities);
 }

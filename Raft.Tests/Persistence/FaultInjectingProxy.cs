@@ -63,7 +63,7 @@ internal sealed class FaultInjectingProxy : IAsyncDisposable
         Assert.NotEmpty(Commands);
         foreach (var command in Commands)
         {
-            await _group[0].Groups.All[0].ApplyAsync<EntityResult>(command);
+            await _group[0].Group.ApplyAsync<EntityResult>(command);
         }
     }
 

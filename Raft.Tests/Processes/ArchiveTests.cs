@@ -194,7 +194,7 @@ public sealed class ArchiveTests(ITestOutputHelper output)
     private static async Task<(BackupPart Part, List<string> Keys)> ReadAsync(string path)
     {
         var bytes = await File.ReadAllBytesAsync(path);
-        var part = (await BackupClient.VerifyEncryptedAsync(new MemoryStream(bytes), ObjectCodecTests.NewKey)).Groups[0].Parts[0];
+        var part = (await BackupClient.VerifyEncryptedAsync(new MemoryStream(bytes), ObjectCodecTests.NewKey)).Groups[0].Part;
         using var decoded = Codec.DecodeBackup(new MemoryStream(bytes));
         var machine = new KeyValueStateMachine();
         using var restore = machine.BeginRestore();

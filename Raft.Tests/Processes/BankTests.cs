@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Text.Json;
 using Akka.Persistence.Query;
 using Raft.Hosting;
-using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence;
 using ShardedBank;
@@ -12,15 +11,14 @@ namespace Raft.Tests.Processes;
 
 /// <summary>
 /// Runs samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random process
-/// is killed, <c>RAFT_TEST_BANK_DAMAGES</c> how often a random file is corrupted, and <c>RAFT_TEST_BANK_PARTITIONS</c> the
-/// number of partitions for the accounts.
+/// is killed, and <c>RAFT_TEST_BANK_DAMAGES</c> how often a random file is corrupted.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BankTests : IDisposable
 {
     private const int Accounts = 1000;
-    private const string PartitionsVariable = "RAFT_TEST_BANK_PARTITIONS";
+    private const string Group = "entities";
 
     // The log is compacted constantly, so a restarted server needs a state transfer from the leader.
     private const string ShortLog = "snapshots { interval = 1s, threshold-entries = 100, trailing-entries = 100 }";
@@ -31,9 +29,6 @@ public sealed class BankTests : IDisposable
         """;
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(3);
-
-    private static readonly int Partitions =
-        int.TryParse(Environment.GetEnvironmentVariable(PartitionsVariable), out var count) ? count : 0;
 
     private readonly ITestOutputHelper _output;
     private readonly TemporaryDirectory _directory = new();
@@ -61,7 +56,6 @@ public sealed class BankTests : IDisposable
                 ProgramDirectory = AppContext.BaseDirectory,
                 Assembly = "Raft.Tests.dll",
                 Command = "bank",
-                Environment = ImmutableDictionary<string, string>.Empty.Add(PartitionsVariable, $"{Partitions}"),
             })),
         ];
         _customers = new Customers(_branches, Accounts, _cancellation.Token);
@@ -78,7 +72,6 @@ public sealed class BankTests : IDisposable
             $$"""
             raft.client-only = on
             raft.servers = [{{string.Join(", ", _branches.Select(ServerOf))}}]
-            test.partitions = {{Partitions}}
             akka { loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }
             """,
             "akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }");
@@ -101,22 +94,19 @@ public sealed class BankTests : IDisposable
         }
 
         var lost = random.Next(3);
-        var map = Partitions > 0 ? await RaftPersistence.Get(auditor.System).Partitions!.GetMapAsync() : null;
-        string[] groups = [.. map?.Partitions.Select(static one => $"entities-{Partitions}.p{one.Id}") ?? ["entities"]];
         var damages = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_DAMAGES"), out var rounds) ? rounds : 3;
         for (var round = 0; round < damages; round++)
         {
-            await DamageAsync(auditor, groups[random.Next(groups.Length)], round, random);
+            await DamageAsync(auditor, round, random);
         }
 
-        var compacted = _branches.SelectMany(branch => groups.Select(group => StatusAsync(auditor, branch, group, 1)));
+        var compacted = _branches.Select(branch => StatusAsync(auditor, branch, 1));
         await StepAsync("all logs are compacted", Task.WhenAll(compacted));
-        var before = await Task.WhenAll(groups.Select(group => StatusAsync(auditor, _branches[lost], group, 1)));
+        var before = await StatusAsync(auditor, _branches[lost], 1);
         _processes[lost].Kill();
         Directory.Delete(_processes[lost].Options.DataDirectory, recursive: true);
         await StepAsync($"{lost} lost its disk", MoreTransfersAsync());
-        var caughtUp = groups.Zip(before, (group, status) => StatusAsync(auditor, _branches[lost], group, status.CommitIndex));
-        await StepAsync($"{lost} is a voter again", Task.WhenAll(caughtUp));
+        await StepAsync($"{lost} is a voter again", StatusAsync(auditor, _branches[lost], before.CommitIndex));
 
         // After all processes are killed, every account must recover, a third of them on the server that got its state from a
         // state transfer.
@@ -161,7 +151,7 @@ public sealed class BankTests : IDisposable
     internal static int RunBranch(string file)
     {
         var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
-        branches[0].Build(branches[1..], $"raft {{ {ShortLog}\n{Scrubbing}\n}}", Partitions).Run();
+        branches[0].Build(branches[1..], $"raft {{ {ShortLog}\n{Scrubbing}\n}}").Run();
         return 0;
     }
 
@@ -169,11 +159,9 @@ public sealed class BankTests : IDisposable
 
     private static string AddressOf(Branch branch) => $"akka.tcp://raft@{branch.Host}:{branch.RaftPort}";
 
-    // With partitions, two queries agree only on the order of events within each account.
-    private static IEnumerable<(Offset? Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> all) => all
+    private static IEnumerable<(Offset Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> all) => all
         .Where(static one => one.PersistenceId.StartsWith("account-", StringComparison.Ordinal))
-        .OrderBy(static one => Partitions > 0 ? one.PersistenceId : null, StringComparer.Ordinal)
-        .Select(static one => (Partitions > 0 ? null : one.Offset, one.PersistenceId, one.Event));
+        .Select(static one => (one.Offset, one.PersistenceId, one.Event));
 
     /// <summary>
     /// Waits for a test step, and meanwhile restarts any process that is not running, because Akka.Cluster may also down a
@@ -197,11 +185,11 @@ public sealed class BankTests : IDisposable
     }
 
     /// <summary>Corrupts a file of the leader or of a random server, and waits until the group is healthy again.</summary>
-    private async Task DamageAsync(Application auditor, string group, int round, Random random)
+    private async Task DamageAsync(Application auditor, int round, Random random)
     {
-        var before = await AwaitHealthyAsync(auditor, group, "the group is healthy", mayBeDamaged: false);
+        var before = await AwaitHealthyAsync(auditor, "the group is healthy", mayBeDamaged: false);
         var victim = round % 2 == 0 ? int.Parse(before[0].LeaderId.Value, provider: null) : random.Next(3);
-        var directory = Path.Combine(_processes[victim].Options.DataDirectory, group, $"{victim}");
+        var directory = Path.Combine(_processes[victim].Options.DataDirectory, Group, $"{victim}");
         var database = Path.Combine(directory, "state", "entities.db");
         string[] files = round % 3 != 2 ? [database] :
         [
@@ -219,14 +207,14 @@ public sealed class BankTests : IDisposable
 
         var damage = FileDamage.Inflict(files[random.Next(files.Length)], random);
         await StepAsync($"{victim} ({before[victim].Role}): {damage}", MoreTransfersAsync());
-        var after = await AwaitHealthyAsync(auditor, group, "the group is healthy again", mayBeDamaged: true);
+        var after = await AwaitHealthyAsync(auditor, "the group is healthy again", mayBeDamaged: true);
         _output.WriteLine($"repairs: {string.Join(", ", after.Select(static status => status.Integrity.Repairs))}");
     }
 
     /// <summary>
     /// Waits until a new replica consistency check finds all three replicas equal and no server reports an integrity problem.
     /// </summary>
-    private async Task<RaftStatus[]> AwaitHealthyAsync(Application auditor, string group, string description, bool mayBeDamaged)
+    private async Task<RaftStatus[]> AwaitHealthyAsync(Application auditor, string description, bool mayBeDamaged)
     {
         var healthy = CheckAsync();
         await StepAsync(description, healthy);
@@ -234,7 +222,7 @@ public sealed class BankTests : IDisposable
 
         async Task<RaftStatus[]> CheckAsync()
         {
-            var settings = new RaftClientSettings { Group = group, Contacts = [.. _branches.Select(AddressOf)] };
+            var settings = new RaftClientSettings { Group = Group, Contacts = [.. _branches.Select(AddressOf)] };
             var system = RaftRuntime.Of(auditor.System).ActorSystem;
             var client = RaftClient.Start(system, settings with { Timeout = StepTimeout }, $"verify-{Guid.NewGuid():N}");
             while (true)
@@ -257,7 +245,7 @@ public sealed class BankTests : IDisposable
                     check.Outcome is CheckOutcome.Consistent or CheckOutcome.Inconclusive
                     || (mayBeDamaged && check.Outcome == CheckOutcome.Damaged),
                     check.Summary);
-                var statuses = await Task.WhenAll(_branches.Select(branch => StatusAsync(auditor, branch, group, 0)));
+                var statuses = await Task.WhenAll(_branches.Select(branch => StatusAsync(auditor, branch, 0)));
                 if (check.Replicas.All(static replica => replica.Outcome == ReplicaOutcome.Agrees)
                     && statuses.All(static status => status.Integrity.Problem is null && !status.LeaderId.IsNone))
                 {
@@ -278,10 +266,10 @@ public sealed class BankTests : IDisposable
     }
 
     /// <summary>Waits until a server is a voter and its log is compacted past an index.</summary>
-    private async Task<RaftStatus> StatusAsync(Application auditor, Branch branch, string group, long index)
+    private async Task<RaftStatus> StatusAsync(Application auditor, Branch branch, long index)
     {
         var system = (ExtendedActorSystem)RaftRuntime.Of(auditor.System).ActorSystem;
-        var server = system.Provider.ResolveActorRef($"{AddressOf(branch)}/user/raft-{group}");
+        var server = system.Provider.ResolveActorRef($"{AddressOf(branch)}/user/raft-{Group}");
         while (true)
         {
             var response = await Task.WhenAny(server.Ask(new GetStatus(), TimeSpan.FromSeconds(1)));

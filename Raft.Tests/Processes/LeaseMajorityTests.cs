@@ -55,7 +55,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
                 await UntilAsync(
                     members, () => (Survives(minority) && IsDown(majority)) || (Survives(majority) && IsDown(minority)));
                 output.WriteLine(
-                    $"partition {cut}: {(Survives(minority) ? "two" : "three")} survived, the leader was {leader.Id}");
+                    $"network partition {cut}: {(Survives(minority) ? "two" : "three")} survived, the leader was {leader.Id}");
                 network.Heal();
 
                 bool IsLeader(HostProcess member) => member.Id == LastValue(members[0], "leader");

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Runs three processes of test/Applications/market, which uses a group, partitions, a dictionary, locks and entities.
+/// Runs three processes of test/Applications/market, which uses two groups, a dictionary, locks and entities.
 /// </summary>
 [Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]

@@ -120,7 +120,7 @@ internal sealed class NetworkNamespace : IDisposable
 /// <summary>
 /// A bridged network of hosts 10.77.0.11, .12, …, with each host and the bridge in its own network namespace. Network
 /// partitions are real: packets are dropped, and no connection is closed. HTTP uses each host's loopback interface, which
-/// partitions do not affect.
+/// network partitions do not affect.
 /// </summary>
 internal sealed class NamespaceNetwork : IDisposable
 {

@@ -11,7 +11,7 @@ namespace Raft.Tests.Processes;
 public sealed class RealNetworkPartitionTests(ITestOutputHelper output)
 {
     /// <summary>
-    /// The maximum time for the group to recover after a partition heals, with a margin for a busy machine.
+    /// The maximum time for the group to recover after a network partition heals, with a margin for a busy machine.
     /// </summary>
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(15);
 
@@ -30,7 +30,7 @@ public sealed class RealNetworkPartitionTests(ITestOutputHelper output)
         var clock = Stopwatch.StartNew();
         network.Cut(Number(old));
         var successor = await group.LeaderAsync(others);
-        group.Log($"{successor.Id} became leader {clock.Elapsed} after the partition");
+        group.Log($"{successor.Id} became leader {clock.Elapsed} after the network partition");
 
         // The old leader steps down, and serves neither writes nor linearizable reads.
         await group.EventuallyAsync(async () => Assert.NotEqual("leader", (await old.Client.StatusAsync())?.Role));
@@ -50,7 +50,7 @@ public sealed class RealNetworkPartitionTests(ITestOutputHelper output)
         await load.ProgressAsync(group);
         await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
-        group.Log($"{old.Id} rejoined {healed} after the partition healed; {load}");
+        group.Log($"{old.Id} rejoined {healed} after the network partition healed; {load}");
         Assert.InRange(healed, TimeSpan.Zero, RecoveryTimeout);
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
@@ -72,7 +72,7 @@ public sealed class RealNetworkPartitionTests(ITestOutputHelper output)
         var clock = Stopwatch.StartNew();
         Array.ForEach(others, other => network.Cut(Number(other), Number(old)));
         var successor = await group.LeaderAsync(others);
-        group.Log($"{successor.Id} became leader {clock.Elapsed} after the partition");
+        group.Log($"{successor.Id} became leader {clock.Elapsed} after the network partition");
         await load.ProgressAsync(group);
         await Task.Delay(TimeSpan.FromSeconds(15) - clock.Elapsed);
         await load.ProgressAsync(group);
@@ -84,7 +84,7 @@ public sealed class RealNetworkPartitionTests(ITestOutputHelper output)
             async () => Assert.Equal(200, (await old.Client.ReadyAsync()).Status), RecoveryTimeout);
         await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
-        group.Log($"{old.Id} rejoined {healed} after the partition healed; {load}");
+        group.Log($"{old.Id} rejoined {healed} after the network partition healed; {load}");
 
         // The old leader rejoined without disrupting the new one.
         Assert.Equal(term, (await leader.Client.StatusAsync())!.Term);

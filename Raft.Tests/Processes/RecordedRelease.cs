@@ -37,7 +37,6 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
             $"{sample.Name} {Serializer.Manifest(sample.Message)} {Convert.ToHexString(Serializer.ToBinary(sample.Message))}"));
 
         await RecordedApplications.RecordAsync(folder);
-        await RecordedPartitions.RecordAsync(folder);
         using var group = Group();
         await group.StartAsync();
         var first = group.Hosts[0];
@@ -69,7 +68,6 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
             Dump.Of(Serializer.Read(Convert.FromHexString(fields[2]), fields[1]))));
 
         await RecordedApplications.ReadAsync(folder);
-        await RecordedPartitions.ReadAsync(folder);
         var (inSnapshot, inLog) = JsonSerializer.Deserialize<Written>(await File.ReadAllTextAsync(Facts))!;
         using var group = Group();
         await DataArchive.UnpackAsync(Servers, group.Path(string.Empty));

@@ -42,7 +42,6 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
     public WebApplication Build(
         IReadOnlyList<Branch> all,
         string hocon = "raft {}",
-        int partitions = 0,
         Action<AkkaConfigurationBuilder>? beforeAccounts = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
@@ -50,7 +49,7 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
 
         // This call replaces a database.
-        builder.Services.AddRaft(raft => raft.AddHocon(RaftSettings(all)).AddHocon(hocon).AddPersistence(partitions: partitions));
+        builder.Services.AddRaft(raft => raft.AddHocon(RaftSettings(all)).AddHocon(hocon).AddPersistence());
         builder.Services.AddAkka("bank", akka =>
         {
             akka.ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLoggerFactory())

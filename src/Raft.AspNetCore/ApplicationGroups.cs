@@ -12,7 +12,6 @@ using Raft.Collections;
 using Raft.Hosting;
 using Raft.Locks;
 using Raft.Messages;
-using Raft.Partitions;
 using Raft.Settings;
 
 namespace Raft.AspNetCore;
@@ -31,10 +30,6 @@ internal sealed class ApplicationGroups
     private readonly Lazy<ImmutableArray<Group>> _groups;
     private readonly Lazy<BackupEndpoints> _backups;
     private readonly CancellationToken _started;
-    private readonly Lock _replicasLock = new();
-
-    // The partition replicas that requests have addressed. Each is added by its first request, which starts its history.
-    private readonly Dictionary<string, Group> _replicas = [];
 
     public ApplicationGroups(IServiceProvider services, PolicyAuthorizer access)
     {
@@ -43,8 +38,6 @@ internal sealed class ApplicationGroups
         _settings = services.GetService<EndpointSettings>() ?? new();
         _groups = new(() =>
         {
-            var runtime = RuntimeOf(services);
-
             var servers = ServersOf(services);
             ServerHealth[] others =
                 [.. servers.Skip(1).Select(static server =>
@@ -57,9 +50,8 @@ internal sealed class ApplicationGroups
                 OtherGroupsOf = context => context.Request.RouteValues.ContainsKey(Parameter) ? [] : others,
                 DashboardUrlOf = _settings.DashboardUrlOf,
                 Cluster = servers.Length > 0 ? _settings.ObserveCluster(servers[0].System) : static () => null,
-                IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },
             };
-            return [.. servers.Select(server => CreateGroup(server, process, runtime))];
+            return [.. servers.Select(server => CreateGroup(server, process))];
         });
 
         _backups = new(() => new BackupEndpoints(
@@ -97,25 +89,12 @@ internal sealed class ApplicationGroups
         .. services.GetServices<StartedServer>(),
     ];
 
-    /// <summary>
-    /// Runs a request's endpoint. If the request addresses a partition, it first resolves this server's replica, or else
-    /// another server's. The latter is not cached, because replicas and leaders move.
-    /// </summary>
+    /// <summary>Runs a request's endpoint, and converts a Raft failure to an error response.</summary>
     public async Task ServeAsync(HttpContext context, Func<Task> endpoint)
     {
         if (await TryProbeClientAsync(context))
         {
             return;
-        }
-
-        Group? group = null;
-        if (context.Request.RouteValues[Parameter] is string name && ParentOf(name) is { } parent)
-        {
-            // Anyone may send a probe, so it must neither cause work on other servers nor reveal their names.
-            group = FindReplica(parent, name) ?? (RequiredRole.For(context) == Role.None
-                ? throw NotFound($"this server has no replica of '{RequestTarget.Truncate(name)}'")
-                : await ConnectAsync(parent, name, context.RequestAborted));
-            context.Features.Set(group);
         }
 
         try
@@ -126,23 +105,9 @@ internal sealed class ApplicationGroups
         {
             await FailureResponse.WriteAsync(context, failed.Failure, _settings);
         }
-        finally
-        {
-            if (group is { Gateway.Remote: not null })
-            {
-                group.Gateway.Stop();
-            }
-        }
     }
 
     public GroupEndpoints EndpointsOf(HttpContext context) => GroupOf(context).Endpoints;
-
-    public PartitionEndpoints PartitionsOf(HttpContext context) => PartitionedGroupOf(context) switch
-    {
-        { Partitions: { } partitions } => new PartitionEndpoints(partitions),
-        var other => throw NotFound(
-            $"group '{other.Gateway.Group}' is not partitioned; select another group with groups/NAME"),
-    };
 
     public DataRequest DataOf(HttpContext context)
     {
@@ -156,13 +121,10 @@ internal sealed class ApplicationGroups
 
         var built = from definition in runtime?.Builder.Groups ?? []
                     where definition.IsTyped
-                    let name = definition.Name
-                    select definition.IsPartitioned
-                        ? new DataGroup(name, new PartitionedDataClient(name, runtime!.GetPartitionClient(name)))
-                        : new DataGroup(name, new SingleDataClient(runtime!.GetClient(name)));
+                    select new DataGroup(definition.Name, runtime!.GetClient(definition.Name));
         var started = from other in others
                       where other.IsTyped()
-                      select new DataGroup(other.Server.Settings.Group, new SingleDataClient(other.Client.Value));
+                      select new DataGroup(other.Server.Settings.Group, other.Client.Value);
         return new(context, [.. built.Concat(started).Where(group => named is null || group.Name == named)]);
     }
 
@@ -198,8 +160,7 @@ internal sealed class ApplicationGroups
         };
     }
 
-    private Group CreateGroup(
-        StartedServer server, HostProcessInfo process, RaftRuntime? runtime, string? partitionOf = null)
+    private Group CreateGroup(StartedServer server, HostProcessInfo process)
     {
         var (system, settings, actor, _) = server;
         var gateway = new RaftGateway(system, settings.Group, actor, _settings)
@@ -210,27 +171,8 @@ internal sealed class ApplicationGroups
         var history = system.ActorOf(
             Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, actor, TimeProvider.System)),
             $"raft-history-{Guid.NewGuid():N}");
-        var endpoints = new GroupEndpoints(system, gateway, history, _settings, process, partitionOf);
-        if (runtime is null || !process.IsPartitioned(settings.Group))
-        {
-            return new(server, process, history, gateway, endpoints, new LockEndpoints(gateway, _settings));
-        }
-
-        var partitions = runtime.GetPartitionClient(settings.Group);
-        return new(server, process, history, gateway, endpoints, new LockEndpoints(partitions, _settings))
-        {
-            Partitions = partitions,
-            HasPartitionedLocks = runtime.Builder.Locks?.Group == settings.Group,
-        };
-    }
-
-    private async Task<Group> ConnectAsync(Group parent, string name, CancellationToken aborted)
-    {
-        var (system, settings, _, _) = parent.Server;
-        var remote = await RemoteReplica.FindAsync(system, settings.ServerId, parent.Partitions!, name, aborted);
-        var gateway = new RaftGateway(system, name, remote.Actor, _settings, remote) { FollowsRedirects = true };
-        var endpoints = new GroupEndpoints(system, gateway, ActorRefs.Nobody, _settings, parent.Process, settings.Group);
-        return new(parent.Server, parent.Process, ActorRefs.Nobody, gateway, endpoints, new LockEndpoints(gateway, _settings));
+        var endpoints = new GroupEndpoints(system, gateway, history, _settings, process);
+        return new(server, gateway, endpoints, new LockEndpoints(gateway, _settings));
     }
 
     /// <summary>Responds to a probe of a process that is only a client. Returns false for any other request.</summary>
@@ -258,7 +200,7 @@ internal sealed class ApplicationGroups
     private BackupClient CreateBackupClient(RaftRuntime? runtime)
     {
         var others = StartedWithout(runtime).Select(static group =>
-            new UnpartitionedBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value)
+            new SnapshotBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value)
             {
                 IsTyped = group.IsTyped,
             });
@@ -269,55 +211,12 @@ internal sealed class ApplicationGroups
         All.Where(group => runtime?.Builder.FindGroup(group.Server.Settings.Group) is null);
 
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
-        ? context.Features.Get<Group>()
-            ?? All.FirstOrDefault(group => group.Server.Settings.Group == name)
+        ? All.FirstOrDefault(group => group.Server.Settings.Group == name)
             ?? throw NotFound($"this process has no server of group '{RequestTarget.Truncate(name)}'; the status endpoint "
                 + "lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 
-    private Group PartitionedGroupOf(HttpContext context) =>
-        !context.Request.RouteValues.ContainsKey(Parameter) && All.RemoveAll(static one => one.Partitions is null) is [var only]
-            ? only
-            : GroupOf(context);
-
-    /// <summary>Returns the partitioned group NAME for a group name NAME.pID, or null if there is none.</summary>
-    private Group? ParentOf(string name) =>
-        Partition.ParentOf(name) is { } parent && !All.Any(group => group.Server.Settings.Group == name)
-            ? All.FirstOrDefault(group => group.Partitions is not null && group.Server.Settings.Group == parent)
-            : null;
-
-    /// <summary>Returns this server's replica of a partition, or null if it has none.</summary>
-    private Group? FindReplica(Group parent, string name)
-    {
-        var running = RaftExtension.Get(parent.Server.System).DynamicServers;
-        lock (_replicasLock)
-        {
-            foreach (var (cached, replica) in _replicas)
-            {
-                if (!ReferenceEquals(running.GetValueOrDefault(cached), replica.Server))
-                {
-                    replica.Server.System.Stop(replica.History);
-                    replica.Gateway.Stop();
-                    _replicas.Remove(cached);
-                }
-            }
-
-            if (!_replicas.TryGetValue(name, out var group) && running.GetValueOrDefault(name) is { } server)
-            {
-                _replicas[name] = group = CreateGroup(server, parent.Process, runtime: null, partitionOf: parent.Gateway.Group);
-            }
-
-            return group;
-        }
-    }
-
-    private sealed record Group(
-        StartedServer Server,
-        HostProcessInfo Process,
-        IActorRef History,
-        RaftGateway Gateway,
-        GroupEndpoints Endpoints,
-        LockEndpoints Locks)
+    private sealed record Group(StartedServer Server, RaftGateway Gateway, GroupEndpoints Endpoints, LockEndpoints Locks)
     {
         /// <summary>A client for a group that was started without the builder, which would otherwise provide one.</summary>
         public Lazy<RaftClient> Client { get; } = new(() =>
@@ -327,11 +226,7 @@ internal sealed class ApplicationGroups
             return RaftClient.Start(Server.System, settings, $"operator-client-{Guid.NewGuid():N}");
         });
 
-        public PartitionClient? Partitions { get; init; }
-
-        public bool HasPartitionedLocks { get; init; }
-
-        public bool HasLocks => HasPartitionedLocks || Server.StateMachineType() == typeof(Coordinator);
+        public bool HasLocks => Server.StateMachineType() == typeof(Coordinator);
 
         public bool IsTyped() => typeof(TypedStateMachine).IsAssignableFrom(Server.StateMachineType());
     }

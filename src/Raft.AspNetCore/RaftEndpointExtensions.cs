@@ -64,7 +64,6 @@ public static class RaftEndpointExtensions
         {
             GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
-            PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
             QuotaEndpoints.Map(groupRoutes, groups.QuotaOf);
             TableEndpoints.Map(groupRoutes, groups.DataOf);
             EffectEndpoints.Map(groupRoutes, groups.DataOf);

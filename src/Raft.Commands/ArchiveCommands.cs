@@ -172,7 +172,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
     private string QueryOf(ParseResult parsed, params (string Name, string? Value)[] parameters) =>
         BackupCommands.Query(GroupsOf(parsed), parameters);
 
-    /// <summary>An operator who restores a lost cluster must not believe that its partitioned groups are back too.</summary>
+    /// <summary>An operator who restores a lost cluster must not believe that groups without an archive are back too.</summary>
     private async Task NameOmittedAsync(ParseResult parsed, BackupManifest manifest)
     {
         if (GroupsOf(parsed).Length > 0)

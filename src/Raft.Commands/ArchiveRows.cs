@@ -20,20 +20,19 @@ internal static class ArchiveRows
         var reader = new ArchiveReader(decoded);
         var parts = from one in manifest.Groups
                     where one.Kind != BackupGroupKind.Entities && one.Name == (onlyGroup ?? one.Name)
-                    from part in one.Parts
-                    orderby part.Number
-                    select (one.Name, part);
+                    orderby one.Part.Number
+                    select (one.Name, one.Part);
         foreach (var (name, part) in parts)
         {
-            var blocks = reader.StateBlocksOfAsync(part, cancellationToken);
-            await foreach (var row in ReadPartAsync(blocks, part.Slot))
+            var blocks = reader.BlocksOfAsync(part, cancellationToken);
+            await foreach (var row in ReadPartAsync(blocks))
             {
                 yield return (name, row);
             }
         }
     }
 
-    private static async IAsyncEnumerable<RowView> ReadPartAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks, int? slot)
+    private static async IAsyncEnumerable<RowView> ReadPartAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks)
     {
         var text = new RowText();
         var rows = new Queue<StoredRow>();
@@ -49,7 +48,7 @@ internal static class ArchiveRows
             while (rows.TryDequeue(out var row))
             {
                 text.Observe(row.ToWrite());
-                if (text.Describe(row, slot) is { } view)
+                if (text.Describe(row) is { } view)
                 {
                     yield return view;
                 }

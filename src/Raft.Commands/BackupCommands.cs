@@ -27,7 +27,6 @@ internal static class BackupCommands
     public static CliCommand Create(ServerOptions options)
     {
         var groups = CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
-        var partition = CommandHelpers.Number("--partition", "Restore only this partition of the --group", 1, int.MaxValue);
         var from = CommandHelpers.NonEmpty<string?>("--from", "Restore the --group from the archive's group of this name");
         var stale = new Option<bool>("--stale")
         {
@@ -52,7 +51,7 @@ internal static class BackupCommands
             var heading = $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}";
             return await PrintAsync(options, parsed, manifest, $"{heading}; {(codec.Encrypts ? "encrypted" : "not encrypted")}");
         });
-        var restore = new CliCommand("restore", "Replace the cluster's state with a backup's") { groups, from, partition, yes };
+        var restore = new CliCommand("restore", "Replace the cluster's state with a backup's") { groups, from, yes };
         files.WithBackup(restore, async (parsed, file) =>
         {
             var restoring = new RestoreOptions
@@ -60,7 +59,6 @@ internal static class BackupCommands
                 Groups = TargetsOf(options.UrlsOf(parsed), parsed.All(groups)),
                 IsDryRun = !parsed.GetValue(yes),
                 SourceGroup = parsed.GetValue(from),
-                Partition = (int?)parsed.GetValue(partition),
             };
             var codec = files.CodecOf(parsed);
             await using var stored = await BackupFiles.OpenSeekableAsync(file, parsed);
@@ -80,11 +78,7 @@ internal static class BackupCommands
         ServerOptions options, ParseResult parsed, string name, Stream stored, ObjectCodec codec, RestoreOptions restoring)
     {
         var isDryRun = restoring.IsDryRun;
-        var query = Query(
-            [.. restoring.Groups],
-            ("dry-run", isDryRun ? "true" : null),
-            ("from", restoring.SourceGroup),
-            ("partition", $"{restoring.Partition}"));
+        var query = Query([.. restoring.Groups], ("dry-run", isDryRun ? "true" : null), ("from", restoring.SourceGroup));
         var manifest = await VerifyAsync(stored, stored.Length, codec, parsed);
         using var servers = options.ServersOf(parsed);
         var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
@@ -177,15 +171,13 @@ internal static class BackupCommands
 
     private static string Describe(BackupManifest manifest, string heading) => string.Join(Environment.NewLine, [
         heading,
-        manifest.Groups.Any(IsStale)
+        manifest.Groups.Any(static group => group.Part.IsStale)
             ? $"backup {manifest.Id} of {manifest.StartedAt:u}"
             : $"backup {manifest.Id}, with every write acknowledged before {manifest.StartedAt:u}",
-        .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Bytes} bytes, " + group.Kind switch
+        .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Part.Bytes} bytes, " + group.Kind switch
         {
-            BackupGroupKind.Unpartitioned => $"at entry {group.Parts[0].Index}",
-            BackupGroupKind.Partitioned => $"{group.Parts.Length} slots",
-            _ => $"{group.Parts.Sum(static part => part.Events)} events of entities, last offset "
-                + string.Join(", ", group.Parts.Select(static part => part.LastOffset)),
+            BackupGroupKind.Snapshot => $"at entry {group.Part.Index}",
+            _ => $"{group.Part.Events} events of entities, last offset {group.Part.LastOffset}",
         } + string.Concat(WarningsOf(group).Select(static warning => $"; {warning}"))),
         .. manifest.Groups.Where(static group => group.IsPausedAsCopy).SelectMany(static group => (string[])
         [
@@ -196,11 +188,9 @@ internal static class BackupCommands
         ]),
     ]);
 
-    private static bool IsStale(BackupGroup group) => group.Parts.Any(static part => part.IsStale);
-
     private static IEnumerable<string> WarningsOf(BackupGroup group)
     {
-        if (group.Parts[0] is { Time: { } time } part)
+        if (group.Part is { Time: { } time } part)
         {
             yield return $"replayed up to index {part.Index} of {Backups.Archiving.ArchiveNames.Format(time)}";
         }
@@ -215,7 +205,7 @@ internal static class BackupCommands
             yield return $"unconfirmed: {reason}";
         }
 
-        if (IsStale(group))
+        if (group.Part.IsStale)
         {
             yield return "stale: it may lack acknowledged writes";
         }

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
-using Raft.Partitions;
 using Raft.Tables.Formats;
 
 namespace Raft.Commands;
@@ -13,9 +12,6 @@ internal sealed class DataOptions(ServerOptions servers)
     private const int MaxCursorInUrl = 2048;
 
     public static readonly string LargestPage = $"&limit={DataQuery.MaxLimit}";
-
-    public Option<long?> Slot { get; } =
-        CommandHelpers.Number("--slot", "Only this hash slot of a partitioned group", 0, Slots.Count - 1);
 
     public Option<long?> Limit { get; } =
         CommandHelpers.Number("--limit", "The most to show. Default: 100", 1, DataQuery.MaxLimit);

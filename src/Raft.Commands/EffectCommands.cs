@@ -27,7 +27,6 @@ internal sealed class EffectCommands
             new Option<bool>("--parked") { Description = "Only those that have failed for good, and wait for an operator" },
             CommandHelpers.NonEmpty<string>("--type", "Only this type, with or without its namespace"),
             filter,
-            _data.Slot,
         ];
     }
 

@@ -4,9 +4,6 @@ using System.Text.Json.Nodes;
 
 namespace Raft.Commands;
 
-/// <summary>A group of the contacted process.</summary>
-internal sealed record ListedGroup(string Name, bool IsPartitioned);
-
 /// <summary>
 /// A request for every group of a process. A group that rejects it does not block the others, and one that needs no change
 /// counts as done, so the command can be repeated until it succeeds.
@@ -22,7 +19,7 @@ internal sealed record GroupRequest(HttpMethod Method, string Path)
 
     /// <summary>Sends the request to each group, and prints one line for each, or one JSON object.</summary>
     public async Task<int> SendToAllAsync(
-        FailoverHttpClient servers, ImmutableArray<ListedGroup> groups, ParseResult parsed, bool asJson,
+        FailoverHttpClient servers, ImmutableArray<string> groups, ParseResult parsed, bool asJson,
         CancellationToken cancellationToken)
     {
         if (Path.Contains("&previous=", StringComparison.Ordinal))
@@ -34,14 +31,14 @@ internal sealed record GroupRequest(HttpMethod Method, string Path)
         var results = new JsonObject();
         foreach (var batch in groups.Chunk(MaxConcurrentGroups))
         {
-            var responses = await Task.WhenAll(batch.Select(group => SendAsync(servers, group.Name, cancellationToken)));
+            var responses = await Task.WhenAll(batch.Select(group => SendAsync(servers, group, cancellationToken)));
             foreach (var (group, response) in batch.Zip(responses))
             {
-                results[group.Name] = response;
+                results[group] = response;
                 if (!asJson)
                 {
                     var error = response["error"] is { } text ? $": {text}" : null;
-                    await parsed.Output().WriteLineAsync($"{group.Name}: {response["outcome"] ?? "done"}{error}");
+                    await parsed.Output().WriteLineAsync($"{group}: {response["outcome"] ?? "done"}{error}");
                 }
             }
         }

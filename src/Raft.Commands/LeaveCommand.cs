@@ -17,7 +17,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
 
     public static CliCommand Create(ServerOptions options)
     {
-        var forGood = new Option<bool>("--for-good") { Description = "Move its replicas away, and remove it from all groups" };
+        var forGood = new Option<bool>("--for-good") { Description = "Remove it from all groups" };
         var statefulSet = CommandHelpers.NonEmpty<string>(
             "--stateful-set", "In a pod: leave for good if this StatefulSet was scaled below the pod, but not to zero");
         var command = new CliCommand("leave", "Wait until no quorum needs the contacted server") { forGood, statefulSet };
@@ -56,9 +56,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
         var (id, outage) = await WaitUntilSpareAsync();
         if (isForGood || (scale is not null && await IsScaledAwayAsync(scale, id)))
         {
-            // Replicas may have nowhere to go, so the server keeps its other votes until they have moved.
-            var groups = await options.GroupsOfAsync(parsed, cancellationToken);
-            foreach (var group in groups.OrderByDescending(static group => group.IsPartitioned))
+            foreach (var group in await options.GroupsOfAsync(parsed, cancellationToken))
             {
                 await RemoveAsync(id, group);
             }
@@ -136,29 +134,21 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
         return null;
     }
 
-    private async Task RemoveAsync(string id, ListedGroup group)
+    private async Task RemoveAsync(string id, string group)
     {
-        var drain = new GroupRequest(HttpMethod.Put, $"partitions/servers/{id}?use=none");
         var remove = new GroupRequest(HttpMethod.Delete, $"members/{id}");
-        var isDraining = !group.IsPartitioned;
 
         // The response to a successful removal may be lost, and the server then has no leader to ask again.
-        var status = $"/groups/{group.Name}/status";
+        var status = $"/groups/{group}/status";
         while ((bool?)(await server.SendJsonAsync(HttpMethod.Get, status, cancellationToken))["isMember"] != false)
         {
-            var response = await (isDraining ? remove : drain).SendAsync(server, group.Name, cancellationToken);
-            if (response["error"] is { } error)
-            {
-                await PauseAsync($"{group.Name}: {error}");
-            }
-            else if (isDraining)
+            var response = await remove.SendAsync(server, group, cancellationToken);
+            if (response["error"] is not { } error)
             {
                 return;
             }
-            else
-            {
-                isDraining = true;
-            }
+
+            await PauseAsync($"{group}: {error}");
         }
     }
 

@@ -9,8 +9,7 @@ internal static class MemberCommands
     {
         var force = new Option<bool>("--force")
         {
-            Description = "Proceed even if the address is unreachable, the remaining servers would have no quorum, or the "
-                + "server still holds partition replicas",
+            Description = "Proceed even if the address is unreachable, or the remaining servers would have no quorum",
         };
         var previous = CommandHelpers.Number("--previous", "Only if the current configuration has this index", min: 0);
         var id = new Argument<string>("id") { Description = "A server's id, such as n4" };

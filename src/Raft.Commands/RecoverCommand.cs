@@ -32,9 +32,7 @@ internal static class RecoverCommand
     {
         var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
         var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
-        var allGroups = new Option<bool>(
-            "--all-groups")
-        { Description = "Recover every group in the data directory, except partitions" };
+        var allGroups = new Option<bool>("--all-groups") { Description = "Recover every group in the data directory" };
         var yes = CommandHelpers.Yes();
         var command = new CliCommand(
             "recover", "Force a new configuration on a stopped server after the permanent loss of a majority")

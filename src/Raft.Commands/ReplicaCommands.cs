@@ -14,7 +14,7 @@ internal static class ReplicaCommands
         {
             VerifyCommand.Create(options),
             options.WithRequestPerGroup(
-                new("snapshot", "Take a snapshot of each group on the server, but not of its partitions"),
+                new("snapshot", "Take a snapshot of each group on the server"),
                 static _ => new(HttpMethod.Post, "snapshots"),
                 SnapshotEndpoints.SnapshotTimeout),
             options.WithRequest(

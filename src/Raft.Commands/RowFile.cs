@@ -45,7 +45,7 @@ internal static class RowFile
     /// <exception cref="IOException">None is listed, or some cannot be put back. All others are returned first.</exception>
     public static IEnumerable<SourcedRow> ReadReplacing(string file, string replacedFile, string[] properties)
     {
-        var replaced = new Dictionary<(string?, string?, int?, string?), SourcedRow>();
+        var replaced = new Dictionary<(string?, string?, string?), SourcedRow>();
         foreach (var line in Read(replacedFile))
         {
             if (!replaced.TryAdd(IdentityOf(line.Row), line))
@@ -93,7 +93,7 @@ internal static class RowFile
         }
     }
 
-    private static (string?, string?, int?, string?) IdentityOf(RowLine row) => (row.Group, row.Table, row.Slot, row.Key);
+    private static (string?, string?, string?) IdentityOf(RowLine row) => (row.Group, row.Table, row.Key);
 
     private static RowLine Parse(ReadOnlySpan<byte> line, string source)
     {

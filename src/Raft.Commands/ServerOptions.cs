@@ -75,26 +75,18 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         return command;
     }
 
-    /// <summary>Sends a single request, and prints the response.</summary>
-    public async Task<int> RequestAsync(
-        ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? timeout, CancellationToken cancellationToken)
-    {
-        using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
-        return await servers.SendAndPrintAsync(parsed, request.Method, request.Path, cancellationToken: cancellationToken);
-    }
-
     /// <summary>Returns the groups that a command covers: the one that it names, or else all of the contacted process.</summary>
-    public async Task<ImmutableArray<ListedGroup>> GroupsOfAsync(ParseResult parsed, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<string>> GroupsOfAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        using var servers = new FailoverHttpClient(UrlsOf(parsed), MembershipChangeTimeout);
-        var all = (await servers.GetJsonAsync("/groups", cancellationToken))["groups"]!.AsArray()
-            .Select(static group => new ListedGroup((string)group!["name"]!, (bool)group["isPartitioned"]!))
-            .ToList();
         if (FailoverHttpClient.GroupOf(UrlsOf(parsed)[0]) is { } named)
         {
-            return [all.Find(group => group.Name == named) ?? new ListedGroup(named, IsPartitioned: false)];
+            return [named];
         }
 
+        using var servers = new FailoverHttpClient(UrlsOf(parsed), MembershipChangeTimeout);
+        var all = (await servers.GetJsonAsync("/groups", cancellationToken))["groups"]!.AsArray()
+            .Select(static group => (string)group!["name"]!)
+            .ToList();
         return all.Count > 0 ? [.. all] : throw new HttpRequestException("the process is only a client; contact a server");
     }
 
@@ -114,6 +106,14 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
             return await request.SendToAllAsync(servers, groups, parsed, parsed.GetValue(AsJson), cancellationToken);
         });
         return command;
+    }
+
+    /// <summary>Sends a single request, and prints the response.</summary>
+    private async Task<int> RequestAsync(
+        ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
+        return await servers.SendAndPrintAsync(parsed, request.Method, request.Path, cancellationToken: cancellationToken);
     }
 
     private static Uri WithGroup(Uri url, string? group) =>

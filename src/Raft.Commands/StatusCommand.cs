@@ -53,7 +53,7 @@ internal static class StatusCommand
     }
 
     /// <summary>Returns a console that writes to the command's output.</summary>
-    public static IAnsiConsole ConsoleOf(ParseResult parsed)
+    private static IAnsiConsole ConsoleOf(ParseResult parsed)
     {
         if (parsed.Output() == Console.Out && !Console.IsOutputRedirected)
         {

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Configuration;
 using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage;
 using Raft.Commands.Settings;
-using Raft.Partitions;
 using Raft.Settings;
 
 namespace Raft.Commands;
@@ -45,7 +44,7 @@ internal static class StoppedServerCommand
     public static StoppedServer OpenReadOnly(Config config) =>
         StoppedServer.OpenReadOnly(RaftStorageSettings.Create(config), Server(config), Group(config));
 
-    /// <summary>Returns a configuration for each group that has had a journal of this server, except partitions.</summary>
+    /// <summary>Returns a configuration for each group that has had a journal of this server.</summary>
     /// <exception cref="RaftConfigurationException">There is none.</exception>
     public static Config[] AllGroups(Config config)
     {
@@ -56,8 +55,7 @@ internal static class StoppedServerCommand
             .Order(StringComparer.Ordinal)
             .ToList();
         RaftSettings.Check(groups.Count > 0, "raft.storage.directory", root, $"it has no journal of server {Server(config)}");
-        return [.. groups.Where(group => !groups.Contains(Partition.ParentOf(group) ?? "")).Select(group =>
-            Select(config, group))];
+        return [.. groups.Select(group => Select(config, group))];
     }
 
     private static bool HasHadJournal(string directory) =>

@@ -29,7 +29,7 @@ internal sealed class TableCommands(ServerOptions options)
         {
             command.Add(_table);
             command.Add(_key);
-            Array.ForEach<Option>([_data.Slot, _data.Limit, _data.Cursor], command.Add);
+            Array.ForEach<Option>([_data.Limit, _data.Cursor], command.Add);
         }
 
         list.SetAction(ListAsync);
@@ -49,7 +49,7 @@ internal sealed class TableCommands(ServerOptions options)
 
     private static Task PrintAsync(ParseResult parsed, string group, RowView row)
     {
-        var line = new { Group = group, row.Table, row.Slot, row.Key, row.Version, row.Value };
+        var line = new { Group = group, row.Table, row.Key, row.Version, row.Value };
         return PrintJsonAsync(parsed.Output(), JsonSerializer.Serialize(line, DataFormat.Options));
     }
 
@@ -89,7 +89,7 @@ internal sealed class TableCommands(ServerOptions options)
     private async Task<int> ShowAsync(ParseResult parsed, string endpoint, string items, CancellationToken cancellationToken)
     {
         var key = parsed.GetValue(_key);
-        var path = $"tables/{parsed.Escaped(_table)}/{endpoint}{DataOptions.ToQuery(parsed, _data.Slot, _data.Limit)}"
+        var path = $"tables/{parsed.Escaped(_table)}/{endpoint}{DataOptions.ToQuery(parsed, _data.Limit)}"
             + DataOptions.Parameter("key", key);
         await foreach (var page in _data.RequestPagesAsync(parsed, HttpMethod.Get, path, cancellationToken))
         {
@@ -98,7 +98,7 @@ internal sealed class TableCommands(ServerOptions options)
                 await PrintJsonAsync(parsed.Output(), item.ToJsonString(DataFormat.Options));
             }
 
-            foreach (var reach in page["reach"].Deserialize<LogReach[]>(DataFormat.Options) ?? [])
+            if (page["reach"].Deserialize<LogReach>(DataFormat.Options) is { } reach)
             {
                 var since = reach.Since is { } time ? $" of {time:u}" : null;
                 await parsed.Error().WriteLineAsync(

@@ -13,7 +13,6 @@ internal sealed class TableWriteCommands(ServerOptions options)
 
     private readonly Argument<string> _table = new("table") { Description = $"A table, or {RowKeys.RootTable} for the root" };
     private readonly Argument<string> _key = new("key") { Description = "The row's key, as 'table rows' shows it" };
-    private readonly Option<long?> _slot = new DataOptions(options).Slot;
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Check and count, but change nothing" };
     private readonly Option<bool> _keepUnknown = new("--keep-unknown") { Description = "Accept properties that the type lacks" };
 
@@ -27,7 +26,7 @@ internal sealed class TableWriteCommands(ServerOptions options)
             "--row-version", "The value's version in a history or an export. Default: the latest", 0, int.MaxValue);
         var put = new CliCommand("put", "Add or replace a row")
         {
-            _table, _key, value, version, _slot, _expect, _dryRun, _keepUnknown,
+            _table, _key, value, version, _expect, _dryRun, _keepUnknown,
         };
         put.SetAction((parsed, token) =>
         {
@@ -39,7 +38,7 @@ internal sealed class TableWriteCommands(ServerOptions options)
 
     public CliCommand CreateDelete()
     {
-        var delete = new CliCommand("delete", "Remove a row") { _table, _key, _slot, _expect, _dryRun };
+        var delete = new CliCommand("delete", "Remove a row") { _table, _key, _expect, _dryRun };
         delete.SetAction((parsed, token) => WriteOneAsync(parsed, new RowLine { Removed = true }, token));
         return delete;
     }
@@ -97,7 +96,6 @@ internal sealed class TableWriteCommands(ServerOptions options)
         {
             Table = parsed.GetValue(_table),
             Key = parsed.GetValue(_key),
-            Slot = (int?)parsed.GetValue(_slot),
             Expect = ToJson(parsed.GetValue(_expect)),
         };
         return WriteAsync(parsed, [new SourcedRow(row, $"table {parsed.CommandResult.Command.Name}")], cancellationToken);

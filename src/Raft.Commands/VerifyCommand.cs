@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 namespace Raft.Commands;
 
 /// <summary>
-/// The <c>verify</c> command, which compares the replicas of all groups and partitions.
+/// The <c>verify</c> command, which compares the replicas of all groups.
 /// </summary>
 internal static class VerifyCommand
 {
@@ -11,33 +11,26 @@ internal static class VerifyCommand
     {
         var source = CommandHelpers.NonEmpty<string?>(
             "--source", "If no majority of replicas agrees: the server whose state replaces that of the differing replicas");
-        var partition = CommandHelpers.Number("--partition", "Only this partition", 1, int.MaxValue);
-        var command = new CliCommand("verify", "Compare the replicas' states; fails unless all are equal") { source, partition };
+        var command = new CliCommand("verify", "Compare the replicas' states; fails unless all are equal") { source };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
             var sourceServer = parsed.GetValue(source);
             var query = sourceServer is null ? null : $"?source={Uri.EscapeDataString(sourceServer)}";
             var groups = await options.GroupsOfAsync(parsed, cancellationToken);
-            var only = parsed.GetValue(partition);
-            groups = only is null ? groups : groups.RemoveAll(static group => !group.IsPartitioned);
-            var isNarrow = only is not null || sourceServer is not null;
-            if (isNarrow && groups.Length != 1)
+            if (sourceServer is not null && groups.Length != 1)
             {
-                throw new UsageException("--source and --partition refer to one group; name it with --group");
+                throw new UsageException("--source refers to one group; name it with --group");
             }
 
-            var targets = isNarrow ? [(groups[0].Name, only)] : await TargetsAsync(servers, groups, cancellationToken);
             var results = new JsonArray();
             var failures = 0;
-            foreach (var (group, target) in targets)
+            foreach (var group in groups)
             {
-                var path = target is null ? "verify" : $"partitions/{target}/verify";
-                var result = await servers.SendJsonAsync(HttpMethod.Post, $"/groups/{group}/{path}{query}", cancellationToken);
+                var result = await servers.SendJsonAsync(HttpMethod.Post, $"/groups/{group}/verify{query}", cancellationToken);
                 var failure = FailureOf(result, sourceServer);
                 failures += failure is null ? 0 : 1;
                 result["group"] = group;
-                result["partition"] = target;
                 result["failure"] = failure;
                 results.Add(result);
                 if (!parsed.GetValue(options.AsJson))
@@ -93,9 +86,7 @@ internal static class VerifyCommand
 
     private static async Task PrintAsync(TextWriter output, JsonObject result)
     {
-        var prefix = result["partition"] is { } partition
-            ? $"{result["group"]}, partition {partition}: "
-            : $"{result["group"]}: ";
+        var prefix = $"{result["group"]}: ";
         if (result["replicas"] is JsonArray replicas)
         {
             await output.WriteLineAsync(prefix + result["summary"]);
@@ -123,23 +114,4 @@ internal static class VerifyCommand
         "outvoted" => "differs, and is being repaired",
         _ => outcome,
     };
-
-    private static async Task<List<(string Group, long? Partition)>> TargetsAsync(
-        FailoverHttpClient servers, IEnumerable<ListedGroup> groups, CancellationToken cancellationToken)
-    {
-        var targets = new List<(string, long?)>();
-        foreach (var group in groups)
-        {
-            targets.Add((group.Name, null));
-            if (group.IsPartitioned)
-            {
-                var report = await servers.GetJsonAsync($"/groups/{group.Name}/partitions", cancellationToken);
-                targets.AddRange(report["partitions"]!.AsArray()
-                    .Where(static partition => (int)partition!["slots"]! > 0)
-                    .Select(partition => (group.Name, (long?)partition!["id"])));
-            }
-        }
-
-        return targets;
-    }
 }

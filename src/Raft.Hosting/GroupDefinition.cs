@@ -3,15 +3,9 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Collections.Hosting;
-using Raft.Partitions.Hosting;
 using Raft.Settings;
 
 namespace Raft.Hosting;
-
-/// <summary>Starts this process's server of a group.</summary>
-/// <param name="system">The servers' actor system.</param>
-/// <param name="contacts">The addresses of the group's servers, this one first.</param>
-internal delegate void ServerStarter(ActorSystem system, ImmutableArray<string> contacts);
 
 /// <summary>The definition of a group that was added to a <see cref="RaftBuilder"/>.</summary>
 /// <param name="Name">The group's name.</param>
@@ -20,15 +14,12 @@ internal delegate void ServerStarter(ActorSystem system, ImmutableArray<string> 
 /// Validates the group's settings before the storage is opened and the port is bound, and returns the function that starts
 /// its server.
 /// </param>
-internal sealed record GroupDefinition(string Name, string AddedBy, Func<RuntimeSettings, ServerStarter> Prepare)
+internal sealed record GroupDefinition(string Name, string AddedBy, Func<RuntimeSettings, Action<ActorSystem>> Prepare)
 {
-    /// <summary>The initial number of partitions; null if the group is not partitioned.</summary>
-    public int? Partitions { get; init; }
-
     /// <summary>Creates an instance of the group's state machine; null unless it is a typed one.</summary>
     public Func<IServiceProvider, IStateMachine>? NewTypedMachine { get; private init; }
 
-    /// <summary>Creates an instance of the group's state machine; null if the group is partitioned or remote.</summary>
+    /// <summary>Creates an instance of the group's state machine; null if the group is remote.</summary>
     public Func<IServiceProvider, ChangeFeed, IStateMachine>? NewMachine { get; init; }
 
     /// <summary>The requests of a built-in or remote group; null for any other.</summary>
@@ -37,12 +28,10 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     public bool IsTyped { get => field || NewTypedMachine is not null; private init; }
 
     /// <summary>Whether the builder has only the group's contracts, and so cannot run a server of it.</summary>
-    public bool IsRemote => AddedBy is nameof(RaftBuilder.AddClient) or nameof(RaftBuilder.AddPartitionedClient);
-
-    public bool IsPartitioned => Partitions is not null;
+    public bool IsRemote => AddedBy is nameof(RaftBuilder.AddClient);
 
     /// <summary>Whether the state machine is the application's own.</summary>
-    public bool IsCustom => IsRemote || AddedBy is nameof(RaftBuilder.AddGroup) or nameof(RaftBuilder.AddPartitionedGroup);
+    public bool IsCustom => IsRemote || AddedBy is nameof(RaftBuilder.AddGroup);
 
     /// <summary>The group's own defaults for settings under <c>raft</c>, which override those of reference.conf.</summary>
     public Config Defaults { get; init; } = Config.Empty;
@@ -53,11 +42,11 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     /// <summary>The key of the group's actor in Akka.Hosting's registry, and how to register it; null if none.</summary>
     public (Type Key, Action<ActorRegistry, IActorRef> Register)? Registration { get; private init; }
 
-    /// <summary>Defines an unpartitioned group.</summary>
+    /// <summary>Defines a group that this process can serve.</summary>
     /// <param name="name">The group's name.</param>
     /// <param name="stateMachine">Creates a state machine. It gets a change feed only if the group is watched.</param>
     /// <param name="isWatched">Whether the state machine publishes its changes.</param>
-    public static GroupDefinition Single(
+    public static GroupDefinition Local(
         string name, Func<IServiceProvider, ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
         new(name, nameof(RaftBuilder.AddGroup), runtime =>
         {
@@ -65,7 +54,7 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
             var settings = RaftSettings.Create(runtime.Config, name) with { IsLogArchived = isArchived };
             var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
             var layer = runtime.Typed?.CreateLayer(name);
-            return (system, _) => RaftExtension.Get(system).StartServer(settings, Create, feed, layer);
+            return system => RaftExtension.Get(system).StartServer(settings, Create, feed, layer);
 
             IStateMachine Create() => ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
         })
@@ -73,59 +62,35 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
             NewMachine = (services, feed) => stateMachine(services, isWatched ? feed : null),
         };
 
-    public static GroupDefinition Partitioned(
-        string name, int partitions, Func<IServiceProvider, ChangeFeed, IStateMachine> stateMachine, bool isWatched)
-    {
-        return new(name, nameof(RaftBuilder.AddPartitionedGroup), Prepare) { Partitions = partitions };
-
-        ServerStarter Prepare(RuntimeSettings runtime)
-        {
-            var outbox = runtime.Typed?.Outbox ?? new OutboxHandlers();
-            return new PartitionedServer(runtime.Config, name, partitions, Create, isWatched) { Outbox = outbox }.Start;
-
-            IStateMachine Create(ChangeFeed feed) =>
-                ServiceContainer.Create(runtime.Services, services => stateMachine(services, feed));
-        }
-    }
-
-    /// <summary>Defines a group with the application's state machine. It is partitioned unless the number is null.</summary>
+    /// <summary>Defines a group with the application's state machine.</summary>
     public static GroupDefinition Custom<TStateMachine>(
-        string name, int? partitions, Func<IServiceProvider, ChangeFeed?, TStateMachine> stateMachine, bool takesFeed)
+        string name, Func<IServiceProvider, ChangeFeed?, TStateMachine> stateMachine, bool takesFeed)
         where TStateMachine : class, IStateMachine
     {
         var isTyped = typeof(TStateMachine).IsAssignableTo(typeof(ITypedSource));
-        var group = partitions is { } count
-            ? Partitioned(name, count, stateMachine, isTyped || takesFeed)
-            : Single(name, stateMachine, isTyped || takesFeed).KeyedBy<TStateMachine>();
+        var group = Local(name, stateMachine, isTyped || takesFeed).KeyedBy<TStateMachine>();
         return isTyped
             ? group with { NewTypedMachine = services => stateMachine(services, new ChangeFeed(0)) }
             : group;
     }
 
-    /// <summary>
-    /// Defines a group with one of the library's state machines. The group is partitioned unless
-    /// <paramref name="partitions"/> is 0.
-    /// </summary>
+    /// <summary>Defines a group with one of the library's state machines.</summary>
     public static GroupDefinition BuiltIn(
-        string addedBy, string name, int partitions, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched)
+        string addedBy, string name, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched)
     {
-        var group = partitions == 0
-            ? Single(name, (_, feed) => stateMachine(feed), isWatched)
-            : Partitioned(name, partitions, (_, feed) => stateMachine(feed), isWatched);
+        var group = Local(name, (_, feed) => stateMachine(feed), isWatched);
         return group with { AddedBy = addedBy, Contract = IContractSource.Of(stateMachine(new ChangeFeed(0))) };
     }
 
-    /// <summary>Defines a group that other processes serve. A client reads the number of partitions from their map.</summary>
-    public static GroupDefinition Remote(string name, bool isPartitioned, Type[] contracts)
+    /// <summary>Defines a group that other processes serve.</summary>
+    public static GroupDefinition Remote(string name, Type[] contracts) => new(
+        name,
+        nameof(RaftBuilder.AddClient),
+        static _ => throw new UnreachableException("A client-only process prepares no server."))
     {
-        var addedBy = isPartitioned ? nameof(RaftBuilder.AddPartitionedClient) : nameof(RaftBuilder.AddClient);
-        return new(name, addedBy, static _ => throw new UnreachableException("A client-only process prepares no server."))
-        {
-            Partitions = isPartitioned ? 1 : null,
-            IsTyped = contracts.Any(Contracts.CoversTypedRequest),
-            Contract = Contracts.Describe(string.Empty, contracts),
-        };
-    }
+        IsTyped = contracts.Any(Contracts.CoversTypedRequest),
+        Contract = Contracts.Describe(string.Empty, contracts),
+    };
 
     public GroupDefinition AsKeyValueStore() => this with { Defaults = KeyValueLogLimits.Current };
 

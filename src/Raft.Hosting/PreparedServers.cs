@@ -18,7 +18,7 @@ namespace Raft.Hosting;
 internal sealed class PreparedServers : IDisposable
 {
     private readonly RuntimeSettings _settings;
-    private readonly List<(string Group, ServerStarter Start)> _servers;
+    private readonly List<(string Group, Action<ActorSystem> Start)> _servers;
     private readonly RaftStorage? _storage;
     private bool _isStorageOwnedBySystem;
 
@@ -93,7 +93,7 @@ internal sealed class PreparedServers : IDisposable
 
         foreach (var (group, start) in _servers)
         {
-            start(system, _settings.ContactsOf(group, system));
+            start(system);
             AddQuotaCheck(system, group);
         }
 
@@ -125,13 +125,9 @@ internal sealed class PreparedServers : IDisposable
         }
     }
 
-    private void AddQuotaCheck(ActorSystem system, string group)
-    {
-        var health = new QuotaHealth(
-            [.. _settings.Builder.DictionariesOf(group)], GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+    private static void AddQuotaCheck(ActorSystem system, string group) =>
         AdditionalHealthChecks.Of(system).All[(group, HealthCheckKind.Quota)] =
-            (_, _) => Task.FromResult(health.FindProblem(system, group));
-    }
+            (_, _) => Task.FromResult(QuotaHealth.FindProblem(system, group));
 
     private ActorSystem CreateSystem(Setup? logging)
     {

@@ -65,11 +65,6 @@ internal sealed class ProcessArchive
             return "it is listed in raft.backup.except-groups";
         }
 
-        if (group.IsPartitioned)
-        {
-            return "a partitioned group gets only the scheduled backups";
-        }
-
         if (group.NewMachine is null)
         {
             return "this process does not have its state machine";

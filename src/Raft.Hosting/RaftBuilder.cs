@@ -1,16 +1,13 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Common;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Collections;
 using Raft.Collections.Client;
 using Raft.Collections.Hosting;
 using Raft.Locks;
-using Raft.Partitions;
 using Raft.Settings;
 
 namespace Raft.Hosting;
@@ -94,7 +91,7 @@ public sealed class RaftBuilder
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
     public RaftBuilder AddGroup<TStateMachine>(string name, params Type[] types)
         where TStateMachine : class, IStateMachine =>
-        AddCustom(name, partitions: null, CreateInjected<TStateMachine>, TakesFeed<TStateMachine>(), types);
+        AddCustom(name, CreateInjected<TStateMachine>, TakesFeed<TStateMachine>(), types);
 
     /// <summary>Adds a group whose state machine a factory creates.</summary>
     /// <param name="name">The group's name: 1 to 64 characters from A-Z a-z 0-9 . _ -</param>
@@ -105,7 +102,7 @@ public sealed class RaftBuilder
         where TStateMachine : class, IStateMachine
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        return AddCustom(name, partitions: null, (_, _) => stateMachine(), takesFeed: false, types);
+        return AddCustom(name, (_, _) => stateMachine(), takesFeed: false, types);
     }
 
     /// <summary>
@@ -117,47 +114,7 @@ public sealed class RaftBuilder
         where TStateMachine : class, IStateMachine
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        return AddCustom(name, partitions: null, (_, feed) => stateMachine(feed!), takesFeed: true, types);
-    }
-
-    /// <summary>
-    /// Adds a partitioned group, whose state is sharded by key across several Raft groups (docs/guide/partitions.md). Inject
-    /// <see cref="PartitionClient"/> with the name as the service key. No key is needed if there is only one partitioned
-    /// group.
-    /// </summary>
-    /// <typeparam name="TStateMachine">
-    /// An in-memory state machine, as for <c>AddGroup</c>. Keys are hashed to 1,024 slots, and each slot gets its own instance.
-    /// A slot's change feed retains a sixteenth of <c>Raft:Watch:MaxBytes</c>, and no changes from before a move of the slot.
-    /// </typeparam>
-    /// <param name="name">The group's name: 1 to 52 characters from A-Z a-z 0-9 . _ -</param>
-    /// <param name="partitions">The initial number of partitions, 1 to 256. Partitions can be split or merged later.</param>
-    /// <param name="types">For a low-level state machine, the types of commands, queries and results.</param>
-    /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
-    [Experimental(Preview.Partitions)]
-    public RaftBuilder AddPartitionedGroup<TStateMachine>(string name, int partitions, params Type[] types)
-        where TStateMachine : class, IStateMachine =>
-        AddCustom(name, partitions, CreateInjected<TStateMachine>, TakesFeed<TStateMachine>(), types);
-
-    /// <summary>Adds a partitioned group whose state machines a factory creates, one for each slot.</summary>
-    /// <inheritdoc cref="AddPartitionedGroup{TStateMachine}(string, int, Type[])"/>
-    [Experimental(Preview.Partitions)]
-    public RaftBuilder AddPartitionedGroup<TStateMachine>(
-        string name, int partitions, Func<TStateMachine> stateMachine, params Type[] types)
-        where TStateMachine : class, IStateMachine
-    {
-        ArgumentNullException.ThrowIfNull(stateMachine);
-        return AddCustom(name, partitions, (_, _) => stateMachine(), takesFeed: false, types);
-    }
-
-    /// <summary>Adds a partitioned group whose low-level state machines publish their changes to watchers.</summary>
-    /// <inheritdoc cref="AddPartitionedGroup{TStateMachine}(string, int, Type[])"/>
-    [Experimental(Preview.Partitions)]
-    public RaftBuilder AddPartitionedGroup<TStateMachine>(
-        string name, int partitions, Func<ChangeFeed, TStateMachine> stateMachine, params Type[] types)
-        where TStateMachine : class, IStateMachine
-    {
-        ArgumentNullException.ThrowIfNull(stateMachine);
-        return AddCustom(name, partitions, (_, feed) => stateMachine(feed!), takesFeed: true, types);
+        return AddCustom(name, (_, feed) => stateMachine(feed!), takesFeed: true, types);
     }
 
     /// <summary>
@@ -174,23 +131,15 @@ public sealed class RaftBuilder
     /// Set <c>Raft:Servers</c> and <c>Raft:Address</c>. If the builder also adds locks or the like, set <c>Raft:ClientOnly</c>.
     /// The client is not ready while the group is known to handle none of these requests.
     /// </remarks>
-    public RaftBuilder AddClient(string name, params Type[] contracts) => AddRemote(name, isPartitioned: false, contracts);
+    public RaftBuilder AddClient(string name, params Type[] contracts)
+    {
+        var types = Contracts.WithResults(contracts);
+        return Add(GroupDefinition.Remote(name, contracts), types);
+    }
 
     /// <summary>Adds a client of a group, with all public commands and queries of an assembly.</summary>
     /// <inheritdoc cref="AddClient(string, Type[])"/>
     public RaftBuilder AddClient(string name, Assembly contracts) => AddClient(name, Contracts.In(contracts));
-
-    /// <summary>Adds a client of a partitioned group that other processes serve. Inject <see cref="PartitionClient"/>.</summary>
-    /// <inheritdoc cref="AddClient(string, Type[])"/>
-    [Experimental(Preview.Partitions)]
-    public RaftBuilder AddPartitionedClient(string name, params Type[] contracts) =>
-        AddRemote(name, isPartitioned: true, contracts);
-
-    /// <summary>Adds a client of a partitioned group, with all public commands and queries of an assembly.</summary>
-    /// <inheritdoc cref="AddClient(string, Type[])"/>
-    [Experimental(Preview.Partitions)]
-    public RaftBuilder AddPartitionedClient(string name, Assembly contracts) =>
-        AddPartitionedClient(name, Contracts.In(contracts));
 
     /// <summary>
     /// Adds a replicated dictionary that all processes share (docs/guide/collections.md). Inject
@@ -205,25 +154,9 @@ public sealed class RaftBuilder
     /// <exception cref="NotSupportedException">The key or value type is not supported.</exception>
     public RaftBuilder AddDictionary<TKey, TValue>(string name, string group = DefaultDictionaryGroup)
         where TKey : notnull
-        where TValue : notnull =>
-        AddDictionary<TKey, TValue>(name, partitions: 0, group);
-
-    /// <summary>Adds a replicated dictionary to a partitioned group, which stores each dictionary in one partition.</summary>
-    /// <param name="name">The dictionary's name. It must not be empty or contain <c>/</c>.</param>
-    /// <param name="partitions">
-    /// The group's initial number of partitions, or 0 for none. It is enough to set this for one dictionary of the group.
-    /// </param>
-    /// <param name="group">The group that stores the dictionary.</param>
-    /// <exception cref="ArgumentException">
-    /// A name is invalid or already in use, or two dictionaries of the group specify different numbers of partitions.
-    /// </exception>
-    /// <exception cref="NotSupportedException">The key or value type is not supported.</exception>
-    [Experimental(Preview.Partitions)]
-    public RaftBuilder AddDictionary<TKey, TValue>(string name, int partitions, string group = DefaultDictionaryGroup)
-        where TKey : notnull
         where TValue : notnull
     {
-        AddKeyedDictionary<TKey, TValue>(name, group, partitions);
+        AddKeyedDictionary<TKey, TValue>(name, group);
         Services?.AddUnkeyedDictionary<TKey, TValue>(name);
         return this;
     }
@@ -272,16 +205,7 @@ public sealed class RaftBuilder
     /// </param>
     /// <exception cref="ArgumentException">The group's name is invalid or already in use.</exception>
     /// <exception cref="InvalidOperationException">This method was already called on this builder.</exception>
-    public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null) =>
-        AddLocks(partitions: 0, group, settings);
-
-    /// <summary>Adds locks in a partitioned group, which shards them by name.</summary>
-    /// <param name="partitions">The group's initial number of partitions, or 0 for none.</param>
-    /// <param name="group">The group that stores the locks.</param>
-    /// <param name="settings">The settings of this process's locks; <see langword="null"/> for the defaults.</param>
-    /// <inheritdoc cref="AddLocks(string, CoordinationSettings)"/>
-    [Experimental(Preview.Partitions)]
-    public RaftBuilder AddLocks(int partitions, string group = DefaultLockGroup, CoordinationSettings? settings = null)
+    public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null)
     {
         if (_locks is { } existing)
         {
@@ -289,7 +213,7 @@ public sealed class RaftBuilder
                 $"Locks were already added, in group '{existing.Group}'; call AddLocks only once.");
         }
 
-        Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, partitions, static _ => new Coordinator(), isWatched: false), []);
+        Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, static _ => new Coordinator(), isWatched: false), []);
         _locks = (group, settings?.Validate());
         Services?.AddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Locks);
         return this;
@@ -395,12 +319,11 @@ public sealed class RaftBuilder
 
         Types.AddRange(types);
         Services?.AddGroupClients(group.Name);
-        AddPartitionClientsIfUsed();
         return this;
     }
 
     /// <summary>Adds a dictionary that can be injected only with its name as the service key.</summary>
-    internal void AddKeyedDictionary<TKey, TValue>(string name, string group, int partitions = 0)
+    internal void AddKeyedDictionary<TKey, TValue>(string name, string group)
         where TKey : notnull
         where TValue : notnull
     {
@@ -411,34 +334,16 @@ public sealed class RaftBuilder
         }
 
         var wanted = GroupDefinition
-            .BuiltIn(nameof(AddDictionary), group, partitions, static feed => new KeyValueStateMachine(feed!), isWatched: true)
+            .BuiltIn(nameof(AddDictionary), group, static feed => new KeyValueStateMachine(feed!), isWatched: true)
             .AsKeyValueStore();
         if (!_groups.TryGetValue(group, out var existing) || existing.AddedBy != wanted.AddedBy || existing.Name != group)
         {
             Add(wanted, []);
         }
-        else if (wanted.IsPartitioned)
-        {
-            _groups[group] = existing.Partitions is null || existing.Partitions == partitions
-                ? wanted
-                : throw new ArgumentException(
-                    $"Another dictionary already set {existing.Partitions} partitions for group '{group}'; use the same number.",
-                    nameof(partitions));
-            AddPartitionClientsIfUsed();
-        }
 
         _dictionaryGroups[name] = group;
         Services?.AddKeyedSingleton<IReplicatedDictionary<TKey, TValue>>(
             name, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetDictionary<TKey, TValue>(name));
-    }
-
-    /// <summary>Registering their type loads Raft.Partitions, so a host without partitions gets none. Idempotent.</summary>
-    private void AddPartitionClientsIfUsed()
-    {
-        if (Services is not null && Groups.Any(static group => group.IsPartitioned))
-        {
-            PartitionedGroups.AddClients(Services, _groups.Values.Select(static group => group.Name));
-        }
     }
 
     private static bool TakesFeed<TStateMachine>() => typeof(TStateMachine).GetConstructors()
@@ -448,18 +353,12 @@ public sealed class RaftBuilder
         ActivatorUtilities.CreateInstance<TStateMachine>(services, TakesFeed<TStateMachine>() ? [feed!] : []);
 
     private RaftBuilder AddCustom<TStateMachine>(
-        string name, int? partitions, Func<IServiceProvider, ChangeFeed?, TStateMachine> create, bool takesFeed, Type[] types)
+        string name, Func<IServiceProvider, ChangeFeed?, TStateMachine> create, bool takesFeed, Type[] types)
         where TStateMachine : class, IStateMachine
     {
-        var group = GroupDefinition.Custom(name, partitions, create, takesFeed);
-        var isKeyValueStore = partitions is null && takesFeed && typeof(TStateMachine) == typeof(KeyValueStateMachine);
+        var group = GroupDefinition.Custom(name, create, takesFeed);
+        var isKeyValueStore = takesFeed && typeof(TStateMachine) == typeof(KeyValueStateMachine);
         return Add(isKeyValueStore ? group.AsKeyValueStore() : group, types);
-    }
-
-    private RaftBuilder AddRemote(string name, bool isPartitioned, Type[] contracts)
-    {
-        var types = Contracts.WithResults(contracts);
-        return Add(GroupDefinition.Remote(name, isPartitioned, contracts), types);
     }
 
     internal IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(

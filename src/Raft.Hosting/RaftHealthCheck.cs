@@ -76,18 +76,10 @@ internal sealed record RaftHealthCheck(
     private static async Task<string?> FindClientProblemAsync(
         RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var isPartitioned = runtime.Builder.FindGroup(group)!.IsPartitioned;
-        var client = isPartitioned ? PartitionedGroups.GetMapClient(runtime, group) : runtime.GetClient(group);
+        var client = runtime.GetClient(group);
         try
         {
             var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);
-            if (leader.IsPartitioned != isPartitioned)
-            {
-                var kind = leader.IsPartitioned ? "partitioned" : "not partitioned";
-                var call = leader.IsPartitioned ? nameof(RaftBuilder.AddPartitionedClient) : nameof(RaftBuilder.AddClient);
-                return $"group '{group}' is {kind}, so this client's requests fail; call {call}, or add it as its servers do";
-            }
-
             if (leader.Contract is { } served && runtime.Settings.ContractOf(group) is { } sent && served.Excludes(sent))
             {
                 return $"group '{group}' runs the state machine '{served.Name}', which handles none of this client's commands "

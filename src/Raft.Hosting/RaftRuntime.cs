@@ -9,7 +9,6 @@ using Raft.Backups;
 using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Locks;
-using Raft.Partitions;
 
 namespace Raft.Hosting;
 
@@ -22,7 +21,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 {
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<string, Lazy<object>> _clients = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Lazy<RaftClient>> _clients = new(StringComparer.Ordinal);
     private readonly Lazy<CoordinationClient> _locks;
     private readonly List<object?> _services = [];
     private readonly Lock _stopGate = new();
@@ -55,7 +54,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         {
             if (ClientSettingsOf(group.Name).Validate().ClusterRole is not null)
             {
-                _ = ClientOf(group);
+                _ = GetClient(group.Name);
             }
         }
 
@@ -151,15 +150,10 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     /// <summary>Returns the client of a group, which finds the leader and retries what is safe to retry.</summary>
     /// <param name="group">The group's name.</param>
-    /// <exception cref="InvalidOperationException">The builder has no such group, or the group is partitioned.</exception>
-    public RaftClient GetClient(string group) => ClientOf(Require(group)) as RaftClient ?? throw new InvalidOperationException(
-        $"Group '{group}' is partitioned; inject PartitionClient, and send commands through its For(key).");
-
-    /// <summary>Returns the client of a partitioned group.</summary>
-    /// <param name="group">The group's name.</param>
-    /// <exception cref="InvalidOperationException">The builder has no such group, or the group is not partitioned.</exception>
-    public PartitionClient GetPartitionClient(string group) => ClientOf(Require(group)) as PartitionClient
-        ?? throw new InvalidOperationException($"Group '{group}' is not partitioned; inject RaftClient or call GetClient.");
+    /// <exception cref="InvalidOperationException">The builder has no such group.</exception>
+    public RaftClient GetClient(string group) => _clients
+        .GetOrAdd(Require(group).Name, name => new Lazy<RaftClient>(() => RaftClient.Start(ActorSystem, ClientSettingsOf(name))))
+        .Value;
 
     /// <summary>Returns a dictionary that was added with <c>AddDictionary</c>.</summary>
     /// <param name="name">The dictionary's name.</param>
@@ -227,15 +221,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     internal RaftClientSettings ClientSettingsOf(string group) =>
         Settings.ClientOf(group, Settings.ContactsOf(group, ActorSystem));
 
-    /// <summary>
-    /// Returns the client for a dictionary. In a partitioned group, the whole dictionary is stored in one hash slot, so that
-    /// transactions stay atomic and changes stay ordered.
-    /// </summary>
+    /// <summary>Returns the client of the group that stores a dictionary.</summary>
     internal RaftClient ClientOfDictionary(string name)
     {
         if (Builder.GroupOfDictionary(name) is { } group)
         {
-            return Require(group).IsPartitioned ? PartitionedGroups.GetRouter(this, group)(name) : GetClient(group);
+            return GetClient(group);
         }
 
         throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
@@ -248,9 +239,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         if (Builder.Locks is { Group: var group })
         {
-            return Require(group).IsPartitioned
-                ? new CoordinationClient(PartitionedGroups.GetRouter(this, group), settings)
-                : new CoordinationClient(GetClient(group), settings);
+            return new CoordinationClient(GetClient(group), settings);
         }
 
         throw new InvalidOperationException("The Raft builder has no locks; call AddLocks.");
@@ -272,19 +261,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         $"The Raft builder has no group '{group}', "
         + $"only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
 
-    private GroupBackup BackupOf(GroupDefinition group)
-    {
-        return group.Backup?.Invoke(this) ?? (group.IsPartitioned
-            ? PartitionedGroups.CreateBackup(this, group.Name, IsTyped)
-            : new UnpartitionedBackup(ActorSystem, group.Name, () => GetClient(group.Name)) { IsTyped = IsTyped });
-
-        bool IsTyped() => group.IsTyped;
-    }
-
-    private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
-        group.IsPartitioned
-            ? PartitionedGroups.StartClient(ActorSystem, ClientSettingsOf(name))
-            : RaftClient.Start(ActorSystem, ClientSettingsOf(name)))).Value;
+    private GroupBackup BackupOf(GroupDefinition group) => group.Backup?.Invoke(this)
+        ?? new SnapshotBackup(ActorSystem, group.Name, () => GetClient(group.Name)) { IsTyped = () => group.IsTyped };
 
     private async Task StopOnceAsync(bool releasesLocks)
     {

@@ -83,9 +83,7 @@ internal static class RaftServices
         }
 
         services.AddSingleton<IHostedService>(provider => new DictionaryWatchService(
-            provider.GetRequiredService<RaftBuilder>().FindGroup(group)!.IsPartitioned
-                ? provider.GetRequiredService<RaftRuntime>().ClientOfDictionary(name)
-                : provider.GetRequiredKeyedService<RaftClient>(group),
+            provider.GetRequiredKeyedService<RaftClient>(group),
             name,
             delaysStart,
             (copy, stopping) => changed(provider, copy, stopping),
@@ -129,29 +127,26 @@ internal static class RaftServices
         }
     }
 
-    private static RaftClient DefaultClient(RaftRuntime runtime) =>
-        runtime.GetClient(DefaultGroup(runtime, isPartitioned: false));
+    private static RaftClient DefaultClient(RaftRuntime runtime) => runtime.GetClient(DefaultGroup(runtime));
 
     /// <summary>
     /// Chooses the group that is injected without a service key. It never falls back to the first of several, because
     /// reordering the builder's calls would then send commands to another group.
     /// </summary>
-    public static string DefaultGroup(RaftRuntime runtime, bool isPartitioned)
+    private static string DefaultGroup(RaftRuntime runtime)
     {
         var all = runtime.Builder.Groups;
         var candidates = all.Where(group => group.IsCustom || !all.Any(static other => other.IsCustom)).ToList();
-        var matching = candidates.FindAll(group => group.IsPartitioned == isPartitioned);
         var main = runtime.Settings.Config.GetString("raft.group", string.Empty);
-        if (all.Any(group => group.Name == main && group.IsPartitioned == isPartitioned))
+        if (all.Any(group => group.Name == main))
         {
             return main;
         }
 
         // Under a design-time tool, the setting is not read, and no group receives commands.
-        var choices = matching.Count > 0 ? matching : candidates;
-        if (choices.Count == 1 || runtime.Builder.Tool is not null)
+        if (candidates.Count == 1 || runtime.Builder.Tool is not null)
         {
-            return choices[0].Name;
+            return candidates[0].Name;
         }
 
         throw new InvalidOperationException(

@@ -28,9 +28,6 @@ internal sealed class RuntimeSettings
         }
         """;
 
-    private static readonly IReadOnlyList<Type> CommonRecords =
-        [typeof(RaftSettings), typeof(RaftStorageSettings), typeof(Backups.BackupSettings)];
-
     private readonly SectionReader? _reader;
     private readonly Dictionary<string, RequestContract?> _contracts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);
@@ -62,7 +59,7 @@ internal sealed class RuntimeSettings
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
         var groups = builder.Groups.Select(static one => one.Name).ToList();
-        var records = RecordsFor(section).Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
+        var records = Records.Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
         _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
             ? new SectionReader(section, builder.SystemName, groups, reference, records, hocon)
             : null;
@@ -105,8 +102,9 @@ internal sealed class RuntimeSettings
     /// </summary>
     public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
 
-    /// <summary>The records that declare the settings of Raft.Actors, of partitions and of this package.</summary>
-    public static IReadOnlyList<Type> Records => [.. CommonRecords, PartitionedGroups.GetSettingsRecord()];
+    /// <summary>The records that declare the settings of Raft.Actors and of this package.</summary>
+    public static IReadOnlyList<Type> Records { get; } =
+        [typeof(RaftSettings), typeof(RaftStorageSettings), typeof(Backups.BackupSettings)];
 
     public RaftBuilder Builder { get; }
 
@@ -207,13 +205,6 @@ internal sealed class RuntimeSettings
         return this;
     });
 
-    /// <summary>Omits the record of partitions unless the section has such a key, so that their package is not loaded.</summary>
-    private static IReadOnlyList<Type> RecordsFor(IConfigurationSection? section)
-    {
-        var keys = section?.AsEnumerable().Select(static setting => setting.Key) ?? [];
-        return keys.Any(static key => key.Contains(":Partitions:", StringComparison.OrdinalIgnoreCase)) ? Records : CommonRecords;
-    }
-
     /// <summary>
     /// Returns a group's defaults as HOCON. Keys that the user has set for all groups are omitted, because the user's
     /// settings take precedence.
@@ -277,17 +268,6 @@ internal sealed class RuntimeSettings
         {
             throw new RaftConfigurationException(
                 "UseTemporaryServer needs an actor system and a port of its own; remove UseApplicationActorSystem in tests.");
-        }
-
-        foreach (var partitioned in Builder.Groups.Where(static group => group.IsPartitioned))
-        {
-            var prefix = $"{partitioned.Name}.p";
-            if (Builder.Groups.FirstOrDefault(group => group.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
-                && int.TryParse(group.Name.AsSpan(prefix.Length), out _)) is { } clash)
-            {
-                throw new RaftConfigurationException(
-                    $"Group '{clash.Name}' has the name and the directory of a partition of '{partitioned.Name}'; rename it.");
-            }
         }
 
         Builder.Features.ForEach(feature => feature.Validate(Builder, Config));

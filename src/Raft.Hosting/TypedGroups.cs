@@ -29,7 +29,7 @@ internal sealed class TypedGroups
         }
     }
 
-    public OutboxHandlers Outbox { get; private set; } = new();
+    private OutboxHandlers Outbox { get; set; } = new();
 
     /// <summary>An empty state machine of each typed group, for its declarations.</summary>
     private Dictionary<string, TypedStateMachine> Machines => field ??= _builder.Groups

@@ -111,7 +111,7 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
         var other => other?.GetType().Name,
     };
 
-    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) =>
         EntityCodec.IsRestore(command);
 
     /// <inheritdoc />
@@ -127,8 +127,7 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
         return new OutgoingEvents(_store.TakeView(), StateMark.Of(_store.Totals).IsAtLeast(from) ? from : default);
     }
 
-    IStateMachineSnapshot IBackupSource.TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime) =>
-        new BackupItems(_store.TakeView());
+    IStateMachineSnapshot IBackupSource.TakeBackup() => new BackupItems(_store.TakeView());
 
     /// <inheritdoc />
     public IStateMachineRestore BeginRestore() => new IncomingEvents(_store);

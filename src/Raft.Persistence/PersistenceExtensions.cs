@@ -1,9 +1,6 @@
-using System.Diagnostics.CodeAnalysis;
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry.Metrics;
-using Raft.Actors.Common;
-using Raft.Partitions;
 using Raft.Persistence;
 
 namespace Raft.Hosting;
@@ -44,37 +41,15 @@ public static class PersistenceExtensions
         this RaftBuilder raft,
         Action<AkkaPersistenceJournalBuilder>? journal = null,
         string group = "entities",
-        bool isDefaultPlugin = true) =>
-        raft.AddPersistence(partitions: 0, journal, group, isDefaultPlugin);
-
-    /// <summary>Stores the events and snapshots of persistent actors in several groups, sharded by persistence ID.</summary>
-    /// <param name="raft">The builder.</param>
-    /// <param name="partitions">
-    /// The number of partitions, up to 256, or 0 for none. It can never change, and is appended to the group's name:
-    /// <c>entities-16</c>.
-    /// </param>
-    /// <param name="journal">Adds event adapters; null (the default) for none.</param>
-    /// <param name="group">The group's name.</param>
-    /// <param name="isDefaultPlugin">Whether to make these the default plugins.</param>
-    /// <exception cref="ArgumentOutOfRangeException">The number of partitions is out of range.</exception>
-    /// <inheritdoc cref="AddPersistence(RaftBuilder, Action{AkkaPersistenceJournalBuilder}, string, bool)"/>
-    [Experimental(Preview.Partitions)]
-    public static RaftBuilder AddPersistence(
-        this RaftBuilder raft,
-        int partitions,
-        Action<AkkaPersistenceJournalBuilder>? journal = null,
-        string group = "entities",
         bool isDefaultPlugin = true)
     {
         ArgumentNullException.ThrowIfNull(raft);
-        ArgumentOutOfRangeException.ThrowIfNegative(partitions);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(partitions, PartitionMap.MaxPartitions);
         if (raft.Features.Exists(static feature => feature is PersistenceFeature))
         {
             throw new InvalidOperationException("A process has one Raft journal; call AddPersistence once.");
         }
 
-        var feature = new PersistenceFeature(group, partitions, journal, isDefaultPlugin);
+        var feature = new PersistenceFeature(group, journal, isDefaultPlugin);
         raft.Add(feature.Group, []).Features.Add(feature);
         raft.Services?.AddSingleton(static provider => RaftPersistence.Get(provider.GetRequiredService<RaftRuntime>()))
             .ConfigureOpenTelemetryMeterProvider(static metrics => metrics.AddMeter(RaftPersistence.MeterName));

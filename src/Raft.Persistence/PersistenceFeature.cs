@@ -1,13 +1,10 @@
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Actors.Storage;
 using Raft.Hosting;
-using Raft.Messages;
-using Raft.Partitions;
-using Raft.Partitions.Hosting;
 using Raft.Persistence.Backups;
 using Raft.Persistence.Client;
 using Raft.Settings;
@@ -18,21 +15,17 @@ namespace Raft.Persistence;
 /// The group, plugins and health check that <c>AddPersistence</c> adds to a runtime and to the
 /// application.
 /// </summary>
-internal sealed class PersistenceFeature(
-    string name, int partitions, Action<AkkaPersistenceJournalBuilder>? journal, bool isDefaultPlugin)
+internal sealed class PersistenceFeature(string group, Action<AkkaPersistenceJournalBuilder>? journal, bool isDefaultPlugin)
     : RaftFeature(nameof(PersistenceExtensions.AddPersistence))
 {
     private const string ReadJournalSection = "akka.persistence.query.journal.raft";
 
-    private readonly string _group = EntitySettings.GroupOf(name, partitions);
-
-    public GroupDefinition Group => new(_group, Name, Prepare)
+    public GroupDefinition Group => new(group, Name, Prepare)
     {
-        Partitions = partitions > 0 ? partitions : null,
         Defaults = EntitySettings.Reference.GetConfig("raft-persistence.group-defaults"),
-        NewMachine = partitions > 0 ? null : static (_, feed) => new EntityLog(feed),
+        NewMachine = static (_, feed) => new EntityLog(feed),
         Backup = static runtime =>
-            new EntityGroupBackup(runtime.ActorSystem, RaftPersistence.Get(runtime).Client, RaftPersistence.Get(runtime).Groups),
+            new EntityGroupBackup(runtime.ActorSystem, RaftPersistence.Get(runtime).Client, RaftPersistence.Get(runtime).Group),
     };
 
     public override Config Defaults { get; } = EntitySettings.Reference.GetConfig("raft-persistence.system-defaults")
@@ -61,7 +54,7 @@ internal sealed class PersistenceFeature(
                 + "terminated, so the servers must outlive it. Remove UseApplicationActorSystem.");
         }
 
-        if (builder.ClientSettings(new() { Group = _group }).ClusterRole is { } role)
+        if (builder.ClientSettings(new() { Group = group }).ClusterRole is { } role)
         {
             throw new RaftConfigurationException(
                 $"AddPersistence does not combine with ClusterRole = '{role}'; list the entities' servers in raft.servers.");
@@ -101,59 +94,29 @@ internal sealed class PersistenceFeature(
 
     public override object Start(RaftRuntime runtime)
     {
-        var client = runtime.ClientSettingsOf(_group);
-        var groups = EntityGroups.Start(runtime.ActorSystem, SettingsOf(runtime.Settings.Config), client.Contacts);
-        runtime.ActorSystem.RegisterOnTermination(groups.Close);
-        return new EntityStore(groups.Partitions?.MapGroup ?? runtime.GetClient(_group), groups);
+        var client = runtime.ClientSettingsOf(group);
+        var entities = EntityClient.Start(runtime.ActorSystem, SettingsOf(runtime.Settings.Config), client.Contacts);
+        runtime.ActorSystem.RegisterOnTermination(entities.Changes.Close);
+        return new EntityStore(runtime.GetClient(group), entities);
     }
 
     private async Task<HealthCheckResult> CheckHealthAsync(RaftRuntime runtime, CancellationToken cancellationToken)
     {
-        var pending = await RaftHealthCheck.FindPendingBootstrapAsync(runtime, _group, cancellationToken).ConfigureAwait(false);
+        var pending = await RaftHealthCheck.FindPendingBootstrapAsync(runtime, group, cancellationToken).ConfigureAwait(false);
         if (pending is { } result)
         {
             return result;
         }
 
-        var health = await RaftPersistence.Get(runtime).Groups.CheckAsync(cancellationToken).ConfigureAwait(false);
-        var status = health.Status switch
-        {
-            PersistenceHealthStatus.Healthy => HealthStatus.Healthy,
-            PersistenceHealthStatus.Degraded => HealthStatus.Degraded,
-            _ => HealthStatus.Unhealthy,
-        };
+        var health = await RaftPersistence.Get(runtime).Group.CheckAsync(cancellationToken).ConfigureAwait(false);
+        var status = health.Status == PersistenceHealthStatus.Healthy ? HealthStatus.Healthy : HealthStatus.Unhealthy;
         return new HealthCheckResult(status, health.Description, health.Exception, health.Data);
     }
 
-    private EntitySettings SettingsOf(Config settings) => new(settings, name, partitions);
+    private EntitySettings SettingsOf(Config settings) => new(settings, group);
 
-    private ServerStarter Prepare(RuntimeSettings runtime)
-    {
-        var config = runtime.Config;
-        ThrowIfPartitionCountChanged(config);
-        return partitions > 0
-            ? PartitionedServer.Fixed(config, _group, partitions, static feed => new EntityLog(feed)).Start
-            : GroupDefinition.Single(_group, static (_, feed) => new EntityLog(feed!), isWatched: true).Prepare(runtime);
-    }
-
-    /// <summary>
-    /// Rejects a changed number of partitions. The number is part of the group's name, so a change would start an empty group
-    /// next to the existing events.
-    /// </summary>
-    private void ThrowIfPartitionCountChanged(Config config)
-    {
-        var server = RaftSettings.Create(config, _group).ServerId.Value;
-        var root = GroupSections.Read(config, _group, RaftStorageSettings.Read).Directory;
-        foreach (var count in Enumerable.Range(0, PartitionMap.MaxPartitions + 1).Where(count => count != partitions))
-        {
-            var other = Path.Combine(root, EntitySettings.GroupOf(name, count), server);
-            RaftSettings.Check(
-                count == 0 ? !Directory.Exists(other) : GroupKindMarker.Detect(other) != GroupKind.FixedMap,
-                "raft.storage.directory", root,
-                $"{other} was created with AddPersistence(partitions: {count}), but the number is now {partitions}. Restore "
-                + "the old number. Move that directory away only if it was created by mistake");
-        }
-    }
+    private Action<ActorSystem> Prepare(RuntimeSettings runtime) =>
+        GroupDefinition.Local(group, static (_, feed) => new EntityLog(feed!), isWatched: true).Prepare(runtime);
 
     /// <summary>Identifies the Raft journal to Akka.Persistence.Hosting's journal builder.</summary>
     private sealed class PluginOptions() : JournalOptions(isDefault: false)

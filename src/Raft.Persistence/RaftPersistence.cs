@@ -60,7 +60,7 @@ public static class RaftPersistence
             var store = system.Settings.Setup.Get<EntityStore.Override>() is { HasValue: true } replacement
                 ? replacement.Value.Store
                 : RaftPersistence.Get(RaftRuntime.Of(system));
-            AkkaTimeouts.WarnIfTooShort(system, store.Groups.Settings);
+            AkkaTimeouts.WarnIfTooShort(system, store.Group.Settings);
             return new StoreExtension(store);
         }
     }

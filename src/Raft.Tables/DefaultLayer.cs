@@ -6,8 +6,6 @@ namespace Raft.Tables;
 /// <summary>The layer of a real server without outbox handlers. <c>OptionalLayer</c> creates it by its name.</summary>
 internal sealed class DefaultLayer : IReplicaLayerFactory
 {
-    public int ApprovedVersion => TypedLayer.OfProcess.ApprovedVersion;
-
     public TimeSpan GetDrainTimeout(RaftSettings settings) => TypedLayer.OfProcess.GetDrainTimeout(settings);
 
     public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state) =>

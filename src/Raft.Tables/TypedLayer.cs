@@ -4,9 +4,7 @@ using Raft.Settings;
 using Raft.Tables.Outbox;
 using Raft.Tables.Queries;
 using Raft.Tables.Rows;
-using Raft.Tables.Schemas;
 using Raft.Tables.Serving;
-using Raft.Tables.Transactions;
 
 namespace Raft.Tables;
 
@@ -22,13 +20,8 @@ internal sealed record TypedLayer : IReplicaLayerFactory
     /// <summary>The memory that the rows of this process share. By default it is unlimited.</summary>
     public RowMemory RowMemory { get; init; } = new(long.MaxValue);
 
-    /// <summary>What the partition map allows this server's release; null outside of a partition.</summary>
-    public ReleaseApproval? Approval { get; init; }
-
     /// <summary>Runs the queries. By default they run at once, because a simulation has no threads.</summary>
     public QueryWorkers Queries { get; init; } = new();
-
-    public int ApprovedVersion => Approval?.Version ?? int.MaxValue;
 
     public static TypedLayer Of(RaftEnvironment environment) => (TypedLayer?)environment.Layer ?? new();
 
@@ -36,13 +29,13 @@ internal sealed record TypedLayer : IReplicaLayerFactory
 
     public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state)
     {
-        if (ITypedSlots.Of(state.Machine) is null)
+        if (TypedStateMachine.Unwrap(state.Machine) is not { } machine)
         {
             return null;
         }
 
         TypedStateMachine.Attach(state.Machine, replica.Changes);
         var outbox = Outbox ?? OutboxHandlers.NoneFor(replica.Settings.Group);
-        return new TypedReplica(replica, condition, state, new TypedState(replica, state, outbox, RowMemory, Approval), Queries);
+        return new TypedReplica(replica, condition, state, new TypedState(replica, state, machine, outbox, RowMemory), Queries);
     }
 }

@@ -39,17 +39,13 @@ internal sealed class TypedReplica : IReplicaLayer
         _checker = new(replica, condition, state, typed);
         _evaluator = new(replica, typed, _faults, _checker);
         _backfill = new(replica, condition, state, typed, _faults, _checker);
-        var effects = new SlotEffects(typed.Slots);
-        _timers = new(replica, condition, state, effects);
-        _relay = new(replica, state, effects, typed.Outbox, typed.OutboxMemory);
-        _inspector = new(replica, state, typed.Slots, typed.Requests);
+        _timers = new(replica, condition, state, () => typed.Rows.Timers);
+        _relay = new(replica, state, GetOutbox, typed.Outbox, typed.OutboxMemory);
+        _inspector = new(replica, state, typed.Machine, typed.Requests);
         _queries = new(replica, condition, state, typed, _faults, workers);
     }
 
     public bool CanEvaluate => _evaluator.CanEvaluate;
-
-    public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
-        _typed.Slots.GetRoute(command, extensions);
 
     public void Evaluate(ITransactionChain chain) => _evaluator.RunBatch(chain);
 
@@ -80,7 +76,7 @@ internal sealed class TypedReplica : IReplicaLayer
         _typed.UpdateHasServed();
         _typed.MeasureRows();
         _replica.Metrics.Quota = _typed.Quota.GetLevel();
-        _replica.Metrics.Effects = _typed.Effects.Measure(_typed.Slots.Targets);
+        _replica.Metrics.Effects = _typed.Effects.Measure();
     }
 
     public void FollowUp()
@@ -161,7 +157,7 @@ internal sealed class TypedReplica : IReplicaLayer
                 _faults.CheckHanging();
                 return true;
             case TransactionRejected(var link, var response):
-                _typed.Slots.Prototype!.Observer?.OnRejected(TransactionFormat.Decode(link.Data)!, response);
+                _typed.Machine.Observer?.OnRejected(TransactionFormat.Decode(link.Data)!, response);
                 return true;
             default:
                 return false;
@@ -178,6 +174,13 @@ internal sealed class TypedReplica : IReplicaLayer
         _replica.Metrics.HandlerProblem = null;
         _replica.Metrics.ReleaseConflict = null;
         _replica.Metrics.Effects = null;
+    }
+
+    private AppliedOutbox GetOutbox()
+    {
+        var rows = _typed.Rows;
+        var isPaused = rows.Control.Paused.HasFlag(EffectKinds.Outbox);
+        return new AppliedOutbox(rows.Outbox, rows.Store, isPaused, rows.Header.LastNumber);
     }
 
     private bool TryInspect(QueuedQuery query, LogView log)

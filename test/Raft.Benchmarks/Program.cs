@@ -11,7 +11,6 @@ using Raft.Benchmarks.Lifecycle;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Micro;
 using Raft.Benchmarks.Orders;
-using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
@@ -41,7 +40,6 @@ try
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
-        ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
         ["orders", .. var options] => await OrdersCommand.RunAsync(options),
         ["orders-quota", .. var options] => await QuotaCommand.RunAsync(options),
         ["orders-replay", .. var options] => await ReplayCommand.RunAsync(options),
@@ -53,8 +51,7 @@ try
         ["tpcc-node", .. var settings] => await RaftTpccNode.RunAsync(settings),
         ["postgres-tpcc-node", var connectionString] => await PostgresTpccNode.RunAsync(connectionString),
         ["application-node", var way, var file] => await ApplicationNode.RunAsync(way, file),
-        ["move-node", .. var settings] => await MoveNode.RunAsync(settings),
-        ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
+        ["hosted-node", .. var settings] => await HostedNode.RunAsync(settings),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
@@ -84,8 +81,8 @@ static int Usage()
           failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
                     [--times N] [--only PART-OF-NAME]
           lifecycle  pauses when a leader is killed or stopped, starts, memory, and moving a state, in turn with another build
-                     [--only kill,stop,client,records,entities,partitions,memory,growth,bulk,move,entity-backup]
-                     [--against DIRECTORY] [--turns N] [--size BYTES of the state that the last three move]
+                     [--only kill,stop,client,records,entities,memory,growth,bulk,entity-backup]
+                     [--against DIRECTORY] [--turns N] [--size BYTES of the state that the last two move]
           availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]
                      [--against DIRECTORY] [--turns N]
@@ -117,7 +114,6 @@ static int Usage()
                     [--warehouses N] [--sides raft,postgres,raft@EXECUTABLE] [--phases report,mix,reads] [--turns N]
                     [--seconds S] [--warm-up S] [--serial N requests whose results are compared]
           deploy    rolling deploys under load: a new unique index, its rollback, a bad row and a migration [--rows N]
-          partition-failover  failover and rebalancing of 16 partitions after a kill [--rounds N] [--hocon TEXT]
 
         The sides of compare, each as KIND, or as KIND@EXECUTABLE for another build of these benchmarks:
         """);

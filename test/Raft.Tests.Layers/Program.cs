@@ -11,7 +11,7 @@ using static Raft.Tests.Documentation.CounterExample;
 
 namespace Raft.Tests.Layers;
 
-/// <summary>Runs one of four small applications, and then prints the layers that the process has loaded.</summary>
+/// <summary>Runs one of three small applications, and then prints the layers that the process has loaded.</summary>
 internal static class Program
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -23,13 +23,12 @@ internal static class Program
             "plain" => RunPlainAsync(),
             "hosted" => RunHostedAsync(),
             "typed" => RunTypedAsync(),
-            "partitioned" => RunPartitionedAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(arguments)),
         });
         var loaded = AppDomain.CurrentDomain.GetAssemblies()
             .Select(static assembly => assembly.GetName().Name)
-            .Where(static name => name is "Raft.Tables" or "Raft.Partitions");
-        Console.WriteLine($"layers: [{string.Join(' ', loaded.Order(StringComparer.Ordinal))}]");
+            .Where(static name => name is "Raft.Tables");
+        Console.WriteLine($"layers: [{string.Join(' ', loaded)}]");
     }
 
     private static async Task RunPlainAsync()
@@ -75,15 +74,6 @@ internal static class Program
             .AddGroup<IStateMachine>("counter", static () => new Counter(), typeof(Add)));
 
         await runtime.GetClient("counter").ApplyAsync(new Add(5), Timeout);
-    }
-
-    private static async Task RunPartitionedAsync()
-    {
-        await using var runtime = RaftRuntime.Start(static raft => raft
-            .UseTemporaryServer()
-            .AddPartitionedGroup<BinaryCounter>("counter", partitions: 1));
-
-        await runtime.GetPartitionClient("counter").For("a").ApplyAsync(BitConverter.GetBytes(5), Timeout);
     }
 
     private static async Task UseCounterAsync(RaftClient client)

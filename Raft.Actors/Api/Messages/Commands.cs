@@ -78,8 +78,8 @@ public sealed record Apply(object Command) : IRaftRequest
     /// <summary>
     /// Identifies a command of a <c>TypedStateMachine</c> across processes, with 1 to 512 characters; null for
     /// none. Once it has succeeded, a repeat within <c>raft.transactions.idempotency-retention</c> only returns its result, and
-    /// another command with the key gets <see cref="IdempotencyConflict"/>. A command that fails leaves its key unused. Each hash
-    /// slot has its own keys. Any other state machine responds with <see cref="InvalidRequest"/>.
+    /// another command with the key gets <see cref="IdempotencyConflict"/>. A command that fails leaves its key unused. Any other
+    /// state machine responds with <see cref="InvalidRequest"/>.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
@@ -217,8 +217,7 @@ public sealed record ReadResult(long Index, object? Result) : IRaftReply
     public override string ToString() => $"{nameof(ReadResult)} at {Index}: {PayloadName.Of(Result)}";
 
     /// <summary>
-    /// The state's <see cref="Command.Revision"/>. To watch the changes after this read, start at the next one. In a
-    /// partitioned group, it is the revision of the key's hash slot.
+    /// The state's <see cref="Command.Revision"/>. To watch the changes after this read, start at the next one.
     /// </summary>
     public long Revision => Index + RevisionOffset;
 

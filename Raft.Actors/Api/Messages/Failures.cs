@@ -368,7 +368,7 @@ public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(RaftOutcome.Not
     /// <inheritdoc />
     public override string Message =>
         $"the read did not end within {Waited.TotalMilliseconds:0} ms: the server is busy with slow queries or commands, or "
-        + "is partitioned from the group; retry, or use another server";
+        + "is cut off from the group; retry, or use another server";
 }
 
 /// <summary>The failure returned when a node cannot serve a read within the requested staleness bound.</summary>

@@ -18,8 +18,7 @@ public abstract record MembershipRequest(ServerId Server) : IRaftRequest
 
     /// <summary>
     /// Whether to skip the safety checks; false by default. Without it, a change is refused if it would leave no responsive
-    /// majority, if no server with that id responds at the address, or if the server to remove still holds partition
-    /// replicas.
+    /// majority, or if no server with that id responds at the address.
     /// </summary>
     [Key(3)] public bool Force { get; init; }
 }

@@ -58,11 +58,8 @@ public sealed record LeaderVerified(long Term, long CommitIndex) : IRaftReply;
 /// </param>
 public sealed record LeaderInfo(long Term, ServerId LeaderId, string? LeaderAddress) : IRaftReply
 {
-    /// <summary>Whether the group holds a partition map, so that commands need a partition client.</summary>
-    [Key(3)] internal bool IsPartitioned { get; init; }
-
     /// <summary>The requests that the responding server handles; null if they are not known.</summary>
-    [Key(4)] internal RequestContract? Contract { get; init; }
+    [Key(3)] internal RequestContract? Contract { get; init; }
 }
 
 /// <summary>The response to <see cref="Shutdown"/>: the node has stopped, and its journal is closed.</summary>

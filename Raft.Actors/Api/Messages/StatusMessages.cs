@@ -126,12 +126,6 @@ public sealed record RaftStatus(
     /// <summary>Whether the server has no state, and cannot compute one from its own snapshots and log.</summary>
     [Key(31)] internal bool LacksState { get; init; }
 
-    /// <summary>Changes with the schemas of a typed partition's data; 0 in any other group, and while it is unknown.</summary>
-    [Key(32)] internal ulong SchemaDigest { get; init; }
-
-    /// <summary>On a leader, the highest command version for which all members have passed the data check; otherwise 0.</summary>
-    [Key(33)] internal int ConfirmedVersion { get; init; }
-
     /// <summary>
     /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the
     /// liveness check.

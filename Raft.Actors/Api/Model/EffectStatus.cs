@@ -44,7 +44,7 @@ internal sealed record EffectStatus
     /// <summary>A timer that is parked or fails.</summary>
     public EffectSample? FailedTimer { get; init; }
 
-    /// <summary>What is paused in the replicated state, in any slot.</summary>
+    /// <summary>What is paused in the replicated state.</summary>
     public EffectKinds Paused { get; init; }
 
     /// <summary>Whether that pause began with the restore of another group's backup.</summary>

@@ -106,7 +106,7 @@ public sealed record RaftSettings
     /// priority once that has been healthy for ten election timeouts. With 0, the server leads only if no other can. Must not be
     /// negative. The default is 1.
     /// </summary>
-    /// <remarks>The wait doubles when such transfers recur. The leaders of partitions are balanced instead.</remarks>
+    /// <remarks>The wait doubles when such transfers recur.</remarks>
     [Setting(min: "0")]
     public int LeaderPriority { get; init; }
 
@@ -294,9 +294,6 @@ public sealed record RaftSettings
     /// </remarks>
     [Setting(min: "10ms", max: "1d")]
     public TimeSpan LogTimeInterval { get; init; }
-
-    /// <summary>The kind of group. It is set by the code that starts the server, and is not configurable.</summary>
-    internal GroupKind Kind { get; init; }
 
     /// <summary>
     /// Whether the process archives the group's log. The server then retains the entries that the archive lacks, and a group that

@@ -24,7 +24,7 @@ public sealed record TransactionSettings
     public TimeSpan Timeout { get; init; }
 
     /// <summary>
-    /// The memory for the rows of a group or partition, in bytes (<c>quota</c>). Growth beyond it fails with
+    /// The memory for the rows of a group, in bytes (<c>quota</c>). Growth beyond it fails with
     /// <see cref="QuotaExceeded"/>. With the default, zero, all rows in the process share 30% of the memory that .NET may use.
     /// </summary>
     [Setting(size: true, min: "0")]

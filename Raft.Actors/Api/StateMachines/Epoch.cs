@@ -6,14 +6,10 @@ public enum EpochCause
     /// <summary>A backup replaced the state.</summary>
     Restore,
 
-    /// <summary>
-    /// The state may lack acknowledged commands: its group or partition was recovered from a survivor, reset, or rebuilt.
-    /// </summary>
+    /// <summary>The state may lack acknowledged commands: its group was recovered from a survivor.</summary>
     Recovery,
 
-    /// <summary>
-    /// The group, or a slot of a partitioned group, is new and its state is empty. It may replace a lost one of the same name.
-    /// </summary>
+    /// <summary>The group is new and its state is empty. It may replace a lost one of the same name.</summary>
     Bootstrap,
 }
 
@@ -59,14 +55,6 @@ public readonly record struct Epoch(EpochCause Cause, long Revision, long Timest
         // amount that differs between two rewinds from the same state.
         return lastKnown + BlindJump + (clock % BlindJump);
     }
-
-    /// <summary>Creates the epoch that a command starts in the state machine that applies it.</summary>
-    internal static Epoch RecoveryAt(in Command command) =>
-        new(EpochCause.Recovery, command.Revision, command.Timestamp, command.LogTime)
-        {
-            Index = command.Index,
-            Term = command.Term,
-        };
 
     /// <summary>Notifies a state machine. Every kind of epoch ends here.</summary>
     internal void StartIn(IStateMachine machine)

@@ -8,6 +8,5 @@ internal interface ICommandFilter
     /// state, and must not throw.
     /// </summary>
     /// <param name="command">A <c>ReadOnlyMemory&lt;byte&gt;</c> if the command was sent as bytes, else the object.</param>
-    /// <param name="extensions">The command's extensions.</param>
-    string? GetRejection(object command, ReadOnlySpan<byte> extensions);
+    string? GetRejection(object command);
 }

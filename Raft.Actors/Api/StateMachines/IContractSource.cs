@@ -6,6 +6,5 @@ internal interface IContractSource
     /// <summary>The requests; null if they are those of an application's low-level state machine, which declares none.</summary>
     RequestContract? Contract { get; }
 
-    static RequestContract? Of(IStateMachine machine) =>
-        (((machine as IStateMachineWrapper)?.Inner ?? machine) as IContractSource)?.Contract;
+    static RequestContract? Of(IStateMachine machine) => (machine as IContractSource)?.Contract;
 }

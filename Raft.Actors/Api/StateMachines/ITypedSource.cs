@@ -1,12 +1,13 @@
 namespace Raft;
 
 /// <summary>
-/// What the library needs of a typed state machine beyond <see cref="IStateMachine"/>. A wrapper, such as a partition, provides
-/// the parts that its state machines have, and null for the others.
+/// What the library needs of a typed state machine beyond <see cref="IStateMachine"/>. The test kits' wrapper implements it too,
+/// whatever kind of state machine it wraps.
 /// </summary>
 internal interface ITypedSource
 {
-    ITimerQueue? Timers { get; }
+    /// <summary>The state machine itself, or the one in the wrapper.</summary>
+    IStateMachine Machine { get; }
 
-    ICommandFilter? Filter { get; }
+    ITimerQueue? Timers { get; }
 }

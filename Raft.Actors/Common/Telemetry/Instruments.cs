@@ -165,7 +165,7 @@ internal static class Instruments
         static server => server.Quota is { IsKnown: true } level ? level.TotalBytes : null);
 
     public static ObservableGauge<double> QuotaUtilization { get; } = Gauge<double>(
-        "raft.quota.utilization", null, "The used fraction of the quota; in a partition, that of its fullest hash slot.",
+        "raft.quota.utilization", null, "The used fraction of the quota.",
         static server => server.Quota is { IsKnown: true } level ? level.Utilization : null);
 
     public static Histogram<double> CommandDuration { get; } = Meter.CreateHistogram(

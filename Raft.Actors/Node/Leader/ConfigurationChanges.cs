@@ -19,7 +19,7 @@ namespace Raft.Actors.Node.Leader;
 internal sealed class ConfigurationChanges(
     NodeState state, NodeEffects effects, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, AdmissionController admission, CommandTypeValidator types,
-    StateMachineProxy machine, ReplicaIntegrity integrity)
+    ReplicaIntegrity integrity)
 {
     private PendingChange? _change;
 
@@ -316,7 +316,7 @@ internal sealed class ConfigurationChanges(
     /// <summary>Starts a change. If necessary, it first waits for responses from its server or the remaining voters.</summary>
     private void Begin(MembershipRequest request, IActorRef client, bool hasWaited)
     {
-        if ((BlockedReason ?? CheckSoloBootstrap(request) ?? CheckRemoval(request)) is { } reason)
+        if ((BlockedReason ?? CheckSoloBootstrap(request)) is { } reason)
         {
             effects.Tell(client, new ConfigurationRefused(reason));
             return;
@@ -386,26 +386,6 @@ internal sealed class ConfigurationChanges(
             ? $"{setting}: if it lost its disk, it would bootstrap a second group by itself. List the future servers too, or "
                 + "leave the list empty, and restart it; it keeps its data"
             : null;
-
-    /// <summary>
-    /// Returns the reason why a server must not be removed from the group that holds a partition map, or null. A new leader's
-    /// map may be outdated until the leader has applied the first entry of its term.
-    /// </summary>
-    private string? CheckRemoval(MembershipRequest request)
-    {
-        if (request is not RemoveServer { Force: false } || state.Settings.Kind == GroupKind.Ordinary
-            || !state.Configuration.Contains(request.Server))
-        {
-            return null;
-        }
-
-        if (machine.Applied.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex)
-        {
-            return check(request.Server);
-        }
-
-        return "the leader has not applied the current partition map yet; try again in a moment";
-    }
 
     /// <summary>
     /// Returns a rejection reason if the change would leave no healthy majority, or null if the change is safe or forced.

@@ -62,7 +62,7 @@ internal sealed partial class LeaderRole
         var validator = new ProposalValidator(state, effects, machine, Types, _versionGate, disks);
         Admission = new AdmissionController(state, effects, machine, _leadership, proposals, validator, _evaluation, snapshots);
         Changes = new ConfigurationChanges(
-            state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, machine, integrity);
+            state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
         Monitor = new FollowerMonitor(state, effects, machine, health.Release, _leadership, Followers, observations);
         Clocks = new ClockComparison(state, effects, Followers, machine.Shared.GroupClock);
@@ -120,9 +120,6 @@ internal sealed partial class LeaderRole
 
     /// <summary>Quiesces the group while it is idle.</summary>
     public LeaderQuiescence Quiescence { get; }
-
-    /// <inheritdoc cref="RaftStatus.ConfirmedVersion"/>
-    public int ConfirmedVersion => _versionGate.ConfirmedVersion;
 
     /// <summary>Passes a message to its component. Returns false if it is for none of the leader's.</summary>
     public bool DispatchToComponents(object message)

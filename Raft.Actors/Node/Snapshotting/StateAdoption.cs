@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// n3 has fetched the leader's state, which ends with entry 23, while its log still ends with entry 14. The other servers are
 /// lost, and the recovery appends its configuration as entry 15, which contradicts the only copy of the data. Only the
 /// application can open the state, so the node corrects that before its first election: one journal write replaces the log with
-/// a checkpoint at entry 23, and appends the recovery's entries after it. Nothing committed is lost, because a state has only
+/// a checkpoint at entry 23, and appends the recovery's entry after it. Nothing committed is lost, because a state has only
 /// committed entries, and all earlier ones. If the operator has run several recoveries before this start, only the last is kept.
 /// </remarks>
 internal sealed class StateAdoption(
@@ -22,13 +22,13 @@ internal sealed class StateAdoption(
     // The number of the latest checkpoint that was begun for the state; 0 if there is none.
     private long _number;
 
-    /// <summary>Whether an election must wait, because a leader would replicate the recovery's entries where they are.</summary>
+    /// <summary>Whether an election must wait, because a leader would replicate the recovery's entry where it is.</summary>
     public bool IsUnfinished => IsDue || snapshots.Pending?.Number == _number;
 
     private bool IsDue => machine.Opened is { } opened && IsFreshlyRecovered && IsAheadOfLog(opened)
         && machine.StoppedReason is null && state.Settings.Snapshots.IsEnabled;
 
-    // Nobody leads the recovery's own term, so no other server has its entries yet.
+    // Nobody leads the recovery's own term, so no other server has its entry yet.
     private bool IsFreshlyRecovered => state.Term > 0 && state.Term == state.Configuration.Recoveries.Term;
 
     private ForcedRecovery Recovery => state.Configuration.Recoveries.All[^1];
@@ -91,17 +91,12 @@ internal sealed class StateAdoption(
 
     private void MoveRecoveryBehind(StoredSnapshot checkpoint)
     {
-        // The recovery of a fixed partition has one command. It is the last entry, which is never evicted from memory.
-        var entries = new List<LogEntry>();
+        // The recovery's configuration is the last entry, which is never evicted from memory.
         var lastBefore = Recovery.LastLogIndex;
-        for (var index = lastBefore + 1; index <= state.Log.LastIndex; index++)
-        {
-            entries.Add(state.Log.SlotAt(index).Entry!);
-        }
-
-        entries[0] = entries[0] with { Data = ConfigurationCodec.Encode(WithVersionOfState(CreateRecoveredConfiguration())) };
+        var entry = state.Log.SlotAt(lastBefore + 1).Entry!;
+        var configuration = ConfigurationCodec.Encode(WithVersionOfState(CreateRecoveredConfiguration()));
         snapshots.Complete(checkpoint, discardsLog: true, whenDurable: stored => OnAdopted(stored, lastBefore));
-        entries.ForEach(entry => state.Append(entry with { Index = state.Log.LastIndex + 1 }));
+        state.Append(entry with { Index = state.Log.LastIndex + 1, Data = configuration });
     }
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.State;
 /// server id and its journal. A server that returns with an empty disk is a different member, and does not count toward a
 /// quorum until it is promoted again.
 /// </summary>
-internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
+internal sealed class NodeIdentity(JournalQueue queue)
 {
     // Forged messages must not fill the journal.
     private const int MaxSurvivors = 32;
@@ -103,7 +103,6 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
 
         return _cached = new PeerIdentity(Group, Journal, receiverJournal)
         {
-            Kind = kind,
             StateMachine = StateMachine,
             Recoveries = configuration.Recoveries,
         };

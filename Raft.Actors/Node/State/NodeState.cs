@@ -30,7 +30,7 @@ internal sealed class NodeState
         _clock = clock;
         Random = random;
         Journal = new JournalQueue(settings.Journal.MaxEntriesPerEvent, settings.Journal.MaxBytesPerEvent, metrics);
-        Identity = new NodeIdentity(Journal, settings.Kind);
+        Identity = new NodeIdentity(Journal);
         Leader = new LeaderTracker(startedAt: Now);
         Disk = new DiskReserve(settings.Admission.DiskReserve, measureDisk ?? (static () => null), metrics);
     }

@@ -32,8 +32,7 @@ internal sealed class JournalRepair(RaftSettings settings, bool isOutvoted)
     public bool OnHeartbeat(Heartbeat heartbeat, TimeSpan now)
     {
         var header = heartbeat.Header;
-        var isForThisServer = header.Group == settings.Group && header.To == settings.ServerId
-            && header.Identity.Kind == settings.Kind;
+        var isForThisServer = header.Group == settings.Group && header.To == settings.ServerId;
         if (!isForThisServer || heartbeat.IsLeaderUntrusted || _isRequested || FindObstacle() is not null)
         {
             return false;

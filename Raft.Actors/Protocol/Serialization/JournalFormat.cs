@@ -9,7 +9,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class JournalFormat
 {
     /// <summary>The version that this library writes. Lower ones were never released.</summary>
-    public const byte Version = 8;
+    public const byte Version = 9;
 
     public const string EarlierFormatRemedy =
         "Keep the data, read it with the version that wrote it, and copy it through the application into a new group";

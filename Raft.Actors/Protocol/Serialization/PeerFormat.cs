@@ -17,7 +17,6 @@ internal static class PeerFormat
         writer.Group(header.Identity.Group);
         writer.Journal(header.Identity.Sender);
         writer.Journal(header.Identity.Receiver);
-        writer.Byte((byte)header.Identity.Kind);
         writer.Hash(header.Identity.StateMachine);
         ConfigurationCodec.WriteRecoveries(ref writer, header.Identity.Recoveries);
     }
@@ -33,7 +32,6 @@ internal static class PeerFormat
 
     private static PeerIdentity ReadIdentity(ref WireReader reader) => new(reader.Group(), reader.Journal(), reader.Journal())
     {
-        Kind = (GroupKind)reader.Byte(),
         StateMachine = reader.Hash(),
         Recoveries = ConfigurationCodec.ReadRecoveries(ref reader),
     };

@@ -8,7 +8,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class ReplyFormat
 {
     /// <summary>The version that this library writes.</summary>
-    public const byte Version = 10;
+    public const byte Version = 11;
 
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;

@@ -6,8 +6,8 @@ namespace Raft.Actors.Servers.Health;
 internal delegate Task<string?> AdditionalHealthCheck(TimeSpan timeout, CancellationToken cancellationToken);
 
 /// <summary>
-/// An actor system's registry of health checks for problems that a group's own node cannot see, such as an unhealthy
-/// partition of a partitioned group.
+/// An actor system's registry of health checks for problems that a group's own node cannot see, such as an overdue
+/// backup.
 /// </summary>
 internal sealed class AdditionalHealthChecks : IExtension
 {
@@ -17,9 +17,6 @@ internal sealed class AdditionalHealthChecks : IExtension
     public ConcurrentDictionary<HealthCheckKind, string> Advice { get; } = new();
 
     public HealthLimits Limits { get; set; } = HealthLimits.Default;
-
-    /// <summary>The listers of the partitions, by partitioned group.</summary>
-    public ConcurrentDictionary<string, PartitionLister> Partitions { get; } = new();
 
     /// <summary>Whether the process has begun to stop. It is then not ready, although it still serves.</summary>
     public bool IsStopping { get; set; }
@@ -34,8 +31,3 @@ internal sealed class AdditionalHealthChecks : IExtension
         public override AdditionalHealthChecks CreateExtension(ExtendedActorSystem system) => new();
     }
 }
-
-/// <summary>Lists the partitions that hold data, each with the addresses of its replicas, without needing a quorum.</summary>
-/// <returns>Null if the partition map is unavailable.</returns>
-internal delegate Task<ImmutableArray<(string Group, ImmutableArray<string> Addresses)>?> PartitionLister(
-    TimeSpan timeout, CancellationToken cancellationToken);

@@ -3,9 +3,7 @@ using Raft.Actors.Transport.Peers;
 
 namespace Raft.Actors.Servers.Health;
 
-/// <summary>
-/// The verdict on all groups and partitions of a process: how many more servers may fail, and what limits that.
-/// </summary>
+/// <summary>The verdict on all groups of a process: how many more servers may fail, and what limits that.</summary>
 internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
 {
     public const string Healthy = "healthy";
@@ -61,10 +59,8 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         where member.Status?.Archive?.DiffersFromLeader == true
         select $"But in {one.Name}, {member.Server.Id} reports that {member.Status!.Archive!.Problem}.").FirstOrDefault();
 
-    /// <summary>A sentence about each kind of work on the leaders' data. Partitions are added up.</summary>
+    /// <summary>A sentence about each task that runs on the leaders' data.</summary>
     private IEnumerable<string> Backfills => Groups.SelectMany(static group => group.Leader?.DataProgress ?? [])
-        .GroupBy(static progress => progress with { Rows = 0, TotalRows = 0 })
-        .Select(static all => all.Key with { Rows = all.Sum(one => one.Rows), TotalRows = all.Sum(one => one.TotalRows) })
         .Select(static progress => $"In progress: {progress}.");
 
     // The usual advice for one group is to replace a server, which could destroy the only right state of another.
@@ -81,7 +77,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         return Groups.Where(group => group.Needs(server) || (!needsRollback && group.NeedsReleaseOf(server)));
     }
 
-    /// <summary>Asks every member of a group and of its partitions for its status. It needs no quorum.</summary>
+    /// <summary>Asks every member of a group for its status. It needs no quorum.</summary>
     /// <param name="system">The actor system of this process's server.</param>
     /// <param name="group">The group's name.</param>
     /// <param name="timeout">The time after which a server counts as unreachable.</param>
@@ -91,37 +87,24 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     {
         var provider = ((ExtendedActorSystem)system).Provider;
         var self = provider.DefaultAddress.ToString();
-        var registry = AdditionalHealthChecks.Of(system);
         var process = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Process : null;
-        var main = SurveyGroupAsync(group, [self, .. process?.ContactsOf(group) ?? []]);
-        var partitions = registry.Partitions.TryGetValue(group, out var list) ? await list(timeout, cancellationToken) : [];
-        if (partitions is not { } known)
+        ImmutableArray<string> contacts = [self, .. process?.ContactsOf(group) ?? []];
+        var health = await GroupHealth.SurveyAsync(
+            group, self, contacts, AskAsync, delay => Task.Delay(delay, cancellationToken));
+        var report = process?.ReportOf(group);
+        health = health with
         {
-            // Partitions that cannot be listed must not count as healthy.
-            return new([await main, new GroupHealth($"{group}.p*", null, []) { IsPartition = true, IsUnlisted = true }]);
-        }
+            Quarantine = QuarantinedPeers.Of(system).FindProblem(),
+            OtherHistory = report?.OtherHistory,
+            Nonmembers = health.Members.Length == 1 ? report?.Nonmembers : null,
+        };
+        return new([health]);
 
-        return new([.. await Task.WhenAll(known.Select(one => SurveyGroupAsync(one.Group, one.Addresses)).Prepend(main))]);
-
-        async Task<GroupHealth> SurveyGroupAsync(string name, ImmutableArray<string> contacts)
-        {
-            var health = await GroupHealth.SurveyAsync(
-                name, self, contacts, address => AskAsync(name, address), delay => Task.Delay(delay, cancellationToken));
-            var report = process?.ReportOf(name);
-            return health with
-            {
-                IsPartition = name != group,
-                Quarantine = QuarantinedPeers.Of(system).FindProblem(),
-                OtherHistory = report?.OtherHistory,
-                Nonmembers = health.Members.Length == 1 ? report?.Nonmembers : null,
-            };
-        }
-
-        async Task<RaftStatus?> AskAsync(string name, string address)
+        async Task<RaftStatus?> AskAsync(string address)
         {
             try
             {
-                var server = RaftClient.ResolveServer(system, address, name);
+                var server = RaftClient.ResolveServer(system, address, group);
                 return await server.AskRemoteAsync(new GetStatus(), timeout, cancellationToken) as RaftStatus;
             }
             catch (AskTimeoutException)
@@ -152,10 +135,10 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         };
     }
 
-    // A survivor that is the newest in one group may lack acknowledged writes of another. Partitions choose their own.
+    // A survivor that is the newest in one group may lack acknowledged writes of another.
     private string? ChooseRecovery()
     {
-        var lost = Groups.RemoveAll(static group => group.NewestSurvivors.IsEmpty || group.IsPartition);
+        var lost = Groups.RemoveAll(static group => group.NewestSurvivors.IsEmpty);
         if (lost.IsEmpty || Troubled!.NewestSurvivors.IsEmpty)
         {
             return null;

@@ -52,11 +52,6 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     public int Voters => Members.Count(static member => member.Server.Suffrage == Suffrage.Voter);
 
-    public bool IsPartition { get; init; }
-
-    /// <summary>Whether it stands for all partitions of a group whose map cannot be read.</summary>
-    public bool IsUnlisted { get; init; }
-
     /// <summary>Whether no server has responded, not even the one that asked.</summary>
     public bool IsSilent { get; init; }
 
@@ -163,12 +158,6 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         get
         {
             var failed = Members.Where(static member => member.State >= MemberState.Full).ToList();
-            if (IsUnlisted)
-            {
-                return "the partitions are unknown. Wait for their map; if that was lost or recovered, run 'raftctl partition "
-                    + "rebuild'";
-            }
-
             if (Members.IsEmpty)
             {
                 return "no member is known. Wait for its bootstrap, or for this server to be added; /health has the reason";
@@ -278,7 +267,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     {
         if (Members.FirstOrDefault(member => member.Server.Id == server) is not { Server.Suffrage: Suffrage.Voter } own)
         {
-            return IsSilent || IsUnlisted;
+            return IsSilent;
         }
 
         // A command that has stopped all state machines is fixed by restarting them, and a lost majority does not return.

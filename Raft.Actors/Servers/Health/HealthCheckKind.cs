@@ -38,7 +38,7 @@ internal enum HealthCheckKind
     /// <summary>The log archive keeps up, and can restore the group. A group that is not archived always passes.</summary>
     Archive,
 
-    /// <summary>Every member of the group and of its partitions is reachable and keeps up.</summary>
+    /// <summary>Every member of the group is reachable and keeps up.</summary>
     Members,
 }
 

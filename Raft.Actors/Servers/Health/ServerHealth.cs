@@ -7,14 +7,12 @@ namespace Raft.Actors.Servers.Health;
 /// <summary>Runs health checks on this process's server of a group.</summary>
 /// <param name="system">The server's actor system.</param>
 /// <param name="group">The group's name.</param>
-/// <param name="settingsGroup">The group whose settings apply, if the group has no section of its own.</param>
-internal sealed class ServerHealth(ActorSystem system, string group, string? settingsGroup = null)
+internal sealed class ServerHealth(ActorSystem system, string group)
 {
-    private readonly Lazy<RaftSettings> _settings =
-        new(() => RaftSettings.Create(system.Settings.Config, settingsGroup ?? group));
+    private readonly Lazy<RaftSettings> _settings = new(() => RaftSettings.Create(system.Settings.Config, group));
 
     private readonly Lazy<RaftStorageSettings> _storage =
-        new(() => GroupSections.Read(system.Settings.Config, settingsGroup ?? group, RaftStorageSettings.Read));
+        new(() => GroupSections.Read(system.Settings.Config, group, RaftStorageSettings.Read));
 
     public string Group => group;
 
@@ -25,7 +23,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
 
     private AdditionalHealthChecks Registry => AdditionalHealthChecks.Of(system);
 
-    private long ReserveBytes => Extension?.MetricsOf(group).Max(static server => server.Disk?.ReserveBytes) ?? 0;
+    private ServerMetrics? Metrics => Extension?.MetricsOf(group);
+
+    private long ReserveBytes => Metrics?.Disk?.ReserveBytes ?? 0;
 
     /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
     public async Task<string?> FindProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
@@ -33,17 +33,16 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         return kind switch
         {
             HealthCheckKind.Live => await CheckLivenessAsync(),
-            HealthCheckKind.Ready =>
-                await JudgeStatusAsync(status => FindReadinessProblemAsync(status, timeout, cancellationToken)),
+            HealthCheckKind.Ready => await CheckStatusAsync(FindReadinessProblem),
             HealthCheckKind.Disk => FindDiskProblem(),
             HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
             HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
             HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
             HealthCheckKind.Quota => await CheckAdditionalAsync() ?? FindFullTables(),
-            HealthCheckKind.Outbox => FindInReplicas(FindEffectProblem),
-            HealthCheckKind.Handlers => FindInReplicas(static replica => replica.ReleaseConflict ?? replica.HandlerProblem),
+            HealthCheckKind.Outbox => FindEffectProblem(),
+            HealthCheckKind.Handlers => Metrics?.ReleaseConflict ?? Metrics?.HandlerProblem,
             HealthCheckKind.Backup => await CheckAdditionalAsync(),
-            HealthCheckKind.Archive => FindInReplicas(static replica => replica.DescribeArchive?.Invoke().Problem),
+            HealthCheckKind.Archive => Metrics?.DescribeArchive?.Invoke().Problem,
             HealthCheckKind.Members => await FindMemberProblemAsync(timeout, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such health check."),
         };
@@ -52,16 +51,13 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
 
         // A node that does not respond may just be busy, which a restart would not fix.
         async Task<string?> CheckLivenessAsync() => await AskStatusAsync(timeout, cancellationToken) is { } response
-            ? HealthRules.FindLivenessProblem(response) ?? await CheckAdditionalAsync()
+            ? HealthRules.FindLivenessProblem(response)
             : null;
 
-        Task<string?> CheckStatusAsync(Func<RaftStatus, string?> rule) =>
-            JudgeStatusAsync(async status => rule(status) ?? await CheckAdditionalAsync());
-
-        async Task<string?> JudgeStatusAsync(Func<RaftStatus, Task<string?>> judge) =>
+        async Task<string?> CheckStatusAsync(Func<RaftStatus, string?> rule) =>
             await AskStatusAsync(timeout, cancellationToken) switch
             {
-                RaftStatus status => await judge(status),
+                RaftStatus status => rule(status),
                 RaftFailure failure => failure.Message,
                 null => $"the node did not respond within {timeout.TotalSeconds:0} s",
                 var other => $"the node responded with {other.GetType().Name} instead of a status",
@@ -69,7 +65,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
-    public async Task<string?> FindReadinessProblemAsync(RaftStatus status, TimeSpan timeout, CancellationToken cancellationToken)
+    public string? FindReadinessProblem(RaftStatus status)
     {
         if (Registry.IsStopping)
         {
@@ -81,9 +77,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
             return null;
         }
 
-        return FindMissedRemoval(status)
-            ?? QuarantinedPeers.Of(system).Explain(HealthRules.FindReadinessProblem(status))
-            ?? await FindAdditionalProblemAsync(HealthCheckKind.Ready, timeout, cancellationToken);
+        return FindMissedRemoval(status) ?? QuarantinedPeers.Of(system).Explain(HealthRules.FindReadinessProblem(status));
     }
 
     /// <summary>Returns whether the server is ready only because <c>raft.ready-before-bootstrap</c> says so.</summary>
@@ -100,7 +94,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         status.Configuration.Contains(status.ServerId) && FindMissedRemoval(status) is null;
 
     /// <summary>
-    /// Runs the registered check for problems that the group's own node cannot see, such as an unhealthy partition replica.
+    /// Runs the registered check for problems that the group's own node cannot see, such as an overdue backup.
     /// Returns a description of the problem, or null.
     /// </summary>
     private async Task<string?> FindAdditionalProblemAsync(
@@ -129,14 +123,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         Registry.IsReadyBeforeBootstrap && HealthRules.IsBeforeFirstLeader(status);
 
     /// <summary>Describes the rows of a typed state machine if they have nearly reached their quota; otherwise null.</summary>
-    private string? FindFullTables() => Extension?.MetricsOf(group)
-        .Select(static replica => replica.Quota)
-        .Where(static level => level is { IsOfRows: true, Utilization: >= 0.9 })
-        .Select(static level => $"the tables use {100 * level!.Utilization:0}% of raft.transactions.quota")
-        .FirstOrDefault();
-
-    private string? FindInReplicas(Func<ServerMetrics, string?> problemOf) =>
-        Extension?.MetricsOf(group).Select(problemOf).OfType<string>().FirstOrDefault();
+    private string? FindFullTables() => Metrics?.Quota is { IsOfRows: true, Utilization: >= 0.9 } level
+        ? $"the tables use {100 * level.Utilization:0}% of raft.transactions.quota"
+        : null;
 
     /// <summary>Returns the node's response to a status request, or null after the timeout.</summary>
     private async Task<object?> AskStatusAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -161,9 +150,10 @@ internal sealed class ServerHealth(ActorSystem system, string group, string? set
         return cluster.State == ClusterHealth.Healthy ? null : cluster.Verdict;
     }
 
-    private string? FindEffectProblem(ServerMetrics replica) =>
-        HealthRules.FindEffectProblem(replica.Effects, replica.OutboxAge, _settings.Value)
-        ?? HealthRules.FindTimerProblem(replica.TimerFailure);
+    private string? FindEffectProblem() => Metrics is { } metrics
+        ? HealthRules.FindEffectProblem(metrics.Effects, metrics.OutboxAge, _settings.Value)
+            ?? HealthRules.FindTimerProblem(metrics.TimerFailure)
+        : null;
 
     private string? FindSnapshotProblem(RaftStatus status) => status.SnapshotProblem ?? HealthRules.FindSnapshotProblem(
         status,

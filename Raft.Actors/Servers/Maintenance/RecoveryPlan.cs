@@ -51,9 +51,6 @@ internal sealed record RecoveryPlan
     /// </summary>
     public required long LastSequenceNr { get; init; }
 
-    /// <summary>Commands, as bytes, that follow the new configuration and so precede every client's.</summary>
-    internal ImmutableArray<byte[]> Commands { get; init; } = [];
-
     /// <summary>Plans the recovery of a server, without changing its journal.</summary>
     /// <param name="server">The server whose log becomes the group's log.</param>
     /// <param name="journal">The content of the server's journal, from <see cref="StoppedServer.Read"/>.</param>
@@ -105,11 +102,7 @@ internal sealed record RecoveryPlan
     [
         new HardStateChanged(Term, default),
         new EntriesAppended(
-        [
-            new LogEntry(Index, Term, EntryKind.Configuration, ConfigurationCodec.Encode(Next), default, timestamp),
-            .. Commands.Select((bytes, position) => new LogEntry(
-                Index + 1 + position, Term, EntryKind.Command, new(PayloadFormat.Bytes, bytes), default, timestamp)),
-        ]),
+            [new LogEntry(Index, Term, EntryKind.Configuration, ConfigurationCodec.Encode(Next), default, timestamp)]),
     ];
 
     /// <summary>

@@ -11,7 +11,7 @@ internal sealed class CommandBatch(Func<object?, object?> capture)
 {
     private const int MaxResultBytes = 1024 * 1024;
 
-    // The arrays start small and grow on demand, because a process may host a thousand idle groups.
+    // The arrays start small and grow on demand, because a process may host many idle groups.
     private Command[] _commands = new Command[4];
     private object?[] _results = new object?[4];
     private bool[] _isResultNeeded = new bool[4];

@@ -237,11 +237,6 @@ internal sealed class EntryApplier(
         var verdict = Decide(entry);
         if (verdict.Kind == SessionVerdictKind.Apply)
         {
-            if (state.Layer?.GetRoute(entry.Data.Bytes.Span, entry.Extensions.Span) == CommandRoute.AppendAndDrain)
-            {
-                state.Sessions.Head = TransactionId.OfEntry(entry.Index);
-            }
-
             return TryDecode(entry, client?.Decoded, hasClient: client is not null);
         }
 
@@ -433,16 +428,6 @@ internal sealed class EntryApplier(
 
     private IRaftReply Complete(LogEntry entry, object? result)
     {
-        if (result is CommandRejected rejected)
-        {
-            if (entry.Session is not null)
-            {
-                state.Sessions.CompleteSkipped(entry);
-            }
-
-            return new InvalidRequest(rejected.Reason);
-        }
-
         if (entry.Session is not null)
         {
             state.Sessions.Complete(entry, result);

@@ -54,7 +54,7 @@ internal sealed class ConfirmationHashActor(ICanonicalSnapshot? view, WitnessRep
         }
     }
 
-    // A client is waiting, and may have frozen slots, so the hash is not throttled.
+    // A client is waiting, so the hash is not throttled.
     private void StartHashingOnce()
     {
         if (view is not null && _hasher is null)

@@ -8,7 +8,7 @@ namespace Raft.Actors.StateMachine.Exporting;
 
 /// <summary>
 /// Keeps a view of this replica's state at each recent witness entry (see <see cref="WitnessState"/>), so that its hash can be
-/// compared with that of a backup or a moved slot. Each view is held by a <see cref="ConfirmationHashActor"/>.
+/// compared with that of a backup. Each view is held by a <see cref="ConfirmationHashActor"/>.
 /// </summary>
 internal sealed class StateWitnesses(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, BackgroundReaders readers,

@@ -184,10 +184,10 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
     /// </summary>
     private ChainedCommand? Link(AdmittedProposal proposal)
     {
-        var route = GetRoute(proposal);
-        if (route != CommandRoute.Evaluate)
+        if (proposal.Kind != EntryKind.Command)
         {
-            _mustDrain = route == CommandRoute.AppendAndDrain;
+            // A restore replaces the state, so nothing is evaluated until it is applied.
+            _mustDrain = proposal.Kind == EntryKind.CompleteRestore;
             Complete(default);
             return null;
         }
@@ -216,13 +216,6 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
         _lastTimestamp = Math.Max(_lastTimestamp, proposal.Timestamp + (long)waited.TotalMilliseconds);
         return _lastTimestamp;
     }
-
-    private CommandRoute GetRoute(AdmittedProposal proposal) => proposal.Kind switch
-    {
-        EntryKind.Command => state.Layer!.GetRoute(proposal.Data.Bytes.Span, proposal.Extensions.Span),
-        EntryKind.CompleteRestore => CommandRoute.AppendAndDrain,
-        _ => CommandRoute.Append,
-    };
 
     private void Complete(EvaluatedProposal outcome)
     {

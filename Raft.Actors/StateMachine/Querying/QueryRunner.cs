@@ -115,11 +115,8 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
         _queue.Enqueue(query, TypeNameOf(query.Request));
     }
 
-    private string? TypeNameOf(ClientQuery request)
-    {
-        var query = state.Machine is IQueryEnvelope envelope ? envelope.Unwrap(request.Query) : request.Query;
-        return query is CapturedObject or EncodedPayload ? TypedPayloads.TypeNameIn(replica.Codec.Encode(query)) : null;
-    }
+    private string? TypeNameOf(ClientQuery request) =>
+        request.Query is CapturedObject or EncodedPayload ? TypedPayloads.TypeNameIn(replica.Codec.Encode(request.Query)) : null;
 
     private void Yield()
     {
@@ -253,13 +250,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
             }
 
             var result = state.Machine.Query(query);
-            var response = queued.CreateResponse(state);
-            if ((state.Machine as IRevisionSource)?.GetRevision(query) is { } revision)
-            {
-                response = response with { RevisionOffset = revision - response.Index };
-            }
-
-            return replica.Decoder.WithResult(response, result);
+            return replica.Decoder.WithResult(queued.CreateResponse(state), result);
         }
         catch (Exception exception)
         {

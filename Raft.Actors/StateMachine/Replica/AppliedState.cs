@@ -16,7 +16,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     private long _loads;
     private TimeSpan _applyTime;
 
-    public IStateMachine Machine { get; private set; } = CreateMachine(replica);
+    public IStateMachine Machine { get; private set; } = replica.Factory();
 
     /// <summary>The state machine, if it keeps its state on disk.</summary>
     public IDurableStateMachine? Disk { get; private set; }
@@ -32,7 +32,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public long OldestNeededUpload { get; private set; }
 
     /// <summary>Whether the state holds entities, which are backed up as commands instead of their snapshot's blocks.</summary>
-    public bool HasOwnBackup => Machine is IDurableStateMachine and IBackupSource;
+    public bool HasOwnBackup => Machine is IBackupSource;
 
     public GroupIdentity Group { get; private set; }
 
@@ -151,7 +151,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         RestoreFailure = null;
     }
 
-    public void RecreateMachine() => Machine = CreateMachine(replica);
+    public void RecreateMachine() => Machine = replica.Factory();
 
     /// <summary>
     /// Schedules a commit of the on-disk state. One delayed commit covers many commands, because most of its cost is
@@ -191,12 +191,12 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public void CancelCommit() => _isCommitDue = false;
 
     public bool CanExport(ReadOnlyMemory<byte> selection) =>
-        OpenExport.IsWholeReplica(selection) || (selection.IsEmpty ? !HasOwnBackup : Machine is IBackupSource);
+        OpenExport.IsWholeReplica(selection) || (selection.IsEmpty ? !HasOwnBackup : HasOwnBackup);
 
     public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection = default) => replica.Guard.Wrap(
         selection.IsEmpty || OpenExport.IsWholeReplica(selection)
             ? Machine.TakeSnapshot()
-            : ((IBackupSource)Machine).TakeBackup(selection, LastApplied, Sessions.Time));
+            : ((IBackupSource)Machine).TakeBackup());
 
     public IStateMachineRestore BeginRestore()
     {
@@ -221,9 +221,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public AppliedUpTo DescribeProgress(long index) => new(index, Replacement.Status)
     {
-        RemovalCheck = (Machine as IRemovalGuard)?.CreateRemovalCheck(),
         ApplyTime = _applyTime,
-        IsStaging = (Disk is null && Replacement.Bytes > 0) || Machine is IStagingStateMachine { IsStaging: true },
+        IsStaging = Disk is null && Replacement.Bytes > 0,
     };
 
     public void CountAsReported(SnapshotDescriptor restored)
@@ -265,13 +264,6 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     }
 
     public void PublishDispute() => replica.Node.Tell(new DisputeChanged(Sessions.Dispute?.Check, Sessions.ConfirmedBuild));
-
-    private static IStateMachine CreateMachine(ReplicaContext replica)
-    {
-        var machine = replica.Factory();
-        (machine as IGuardedStateMachine)?.Guard = replica.Guard;
-        return machine;
-    }
 
     // A restore's id is the index of its first entry.
     private void NoteNeededUpload() => OldestNeededUpload = Replacement.Status?.RestoreId ?? LastApplied + 1;

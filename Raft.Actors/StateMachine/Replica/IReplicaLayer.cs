@@ -6,9 +6,6 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <summary>Puts a layer on top of a server's replica. Any thread may use it.</summary>
 internal interface IReplicaLayerFactory
 {
-    /// <summary>The command version up to which a leader with this layer may raise the group's.</summary>
-    int ApprovedVersion { get; }
-
     /// <summary>Returns how long a planned end of the leadership waits for <see cref="DrainEffects"/>.</summary>
     TimeSpan GetDrainTimeout(RaftSettings settings);
 
@@ -25,9 +22,6 @@ internal interface IReplicaLayer : IDisposable
 {
     /// <summary>Whether <see cref="Evaluate"/> would take a command now.</summary>
     bool CanEvaluate { get; }
-
-    /// <summary>Returns a command's route. It depends only on the arguments, because every replica must agree on it.</summary>
-    CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions);
 
     /// <summary>
     /// Runs the handlers of the next waiting commands, and gives each resulting transaction back to <paramref name="chain"/>.

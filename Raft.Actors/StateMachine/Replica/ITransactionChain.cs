@@ -3,21 +3,6 @@ using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.StateMachine.Replica;
 
-/// <summary>How the leader of a group with transactions treats a command.</summary>
-internal enum CommandRoute
-{
-    /// <summary>It runs the handler, and appends a transaction.</summary>
-    Evaluate,
-
-    /// <summary>It appends the command, which changes nothing that a handler sees.</summary>
-    Append,
-
-    /// <summary>
-    /// It appends the command, which may change the state or its owner, and evaluates nothing until it is applied.
-    /// </summary>
-    AppendAndDrain,
-}
-
 /// <summary>A command that is ready for its handler, with the ID and the predecessor that its transaction will have.</summary>
 /// <param name="Proposal">The command.</param>
 /// <param name="Id">The ID of its transaction.</param>

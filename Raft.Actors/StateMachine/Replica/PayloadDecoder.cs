@@ -48,7 +48,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec, int maxResultBytes)
     /// <returns>A copy, a <see cref="CapturedObject"/>, or the <see cref="PayloadException"/> that prevents both.</returns>
     public object? CaptureResult(object? result, int maxBytes)
     {
-        if (result is CommandRejected or CommandFailed || !PayloadCodec.IsLiveObject(result))
+        if (result is CommandFailed || !PayloadCodec.IsLiveObject(result))
         {
             return OwnedBytes.TryCopy(result) ?? result;
         }

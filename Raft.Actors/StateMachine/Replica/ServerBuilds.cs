@@ -8,22 +8,19 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <summary>Describes the software that this process runs: the state machine, its assembly and the .NET runtime.</summary>
 internal static class ServerBuilds
 {
+    // The builder references this package, and following the reference would load it into every application.
+    private const string LayerName = "Raft.Tables";
+
     private static readonly string Runtime = $"{RuntimeInformation.FrameworkDescription} {RuntimeInformation.RuntimeIdentifier}";
     private static readonly string[] FrameworkNames = ["System", "Microsoft", "netstandard", "mscorlib", "Akka"];
-
-    // The builder references these packages, and following the reference would load them into every application.
-    private static readonly string[] LayerNames = ["Raft.Tables", "Raft.Partitions"];
     private static readonly ConditionalWeakTable<Type, string> CodeIds = [];
 
-    /// <summary>
-    /// Describes a state machine's name, assembly version and runtime. For a wrapper, describes the application's state
-    /// machine inside it.
-    /// </summary>
+    /// <summary>Describes a state machine's name, assembly version and runtime.</summary>
     /// <param name="stateMachine">The state machine.</param>
     /// <param name="name">The value of <c>raft.state-machine.name</c>; if empty, the class name is used.</param>
     public static ServerBuild Describe(IStateMachine stateMachine, string name)
     {
-        var type = ((stateMachine as IStateMachineWrapper)?.Inner ?? stateMachine).GetType();
+        var type = stateMachine.GetType();
         var version = type.Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
 
         // Include the module ids, which change with the code, because many applications never raise their assembly version.
@@ -45,7 +42,7 @@ internal static class ServerBuilds
         {
             id ^= BitConverter.ToUInt32(assemblies[next].ManifestModule.ModuleVersionId.ToByteArray());
             var references = assemblies[next].GetReferencedAssemblies()
-                .Where(static name => !IsFramework(name) && !LayerNames.Contains(name.Name));
+                .Where(static name => !IsFramework(name) && name.Name != LayerName);
             assemblies.AddRange([.. references.Select(TryLoad).OfType<Assembly>().Except(assemblies)]);
         }
 

@@ -1,13 +1,4 @@
-using System.Runtime.ExceptionServices;
-
 namespace Raft.Actors.StateMachine.Replica;
-
-/// <summary>A state machine of the library that takes and restores the snapshots of the application's state machines.</summary>
-internal interface IGuardedStateMachine
-{
-    /// <summary>The replica's guard for those snapshots and restores.</summary>
-    SnapshotGuard Guard { get; set; }
-}
 
 /// <summary>
 /// Wraps the application's snapshots and restores, so that disposing them never throws. They are disposed on many paths, often
@@ -16,9 +7,6 @@ internal interface IGuardedStateMachine
 /// <param name="onDisposeFailed">Reports such an exception. It is called on any thread.</param>
 internal sealed class SnapshotGuard(Action<Exception> onDisposeFailed)
 {
-    /// <summary>A guard that lets the exceptions pass, for a state machine that runs outside a replica.</summary>
-    public static SnapshotGuard None { get; } = new(ExceptionDispatchInfo.Throw);
-
     public IStateMachineSnapshot Wrap(IStateMachineSnapshot? view) => view switch
     {
         null => throw new InvalidOperationException("the state machine returned null instead of a snapshot"),
@@ -85,11 +73,9 @@ internal sealed class SnapshotGuard(Action<Exception> onDisposeFailed)
     }
 
     private sealed class Restore(SnapshotGuard guard, IStateMachineRestore restore, Action<Exception>? onStateInDoubt)
-        : IPartialRestore, IRestoreCheck
+        : IStateMachineRestore, IRestoreCheck
     {
         private bool _isComplete;
-
-        public bool IsOutdated => restore is IPartialRestore { IsOutdated: true };
 
         public string? FindConflict() => (restore as IRestoreCheck)?.FindConflict();
 

@@ -75,8 +75,8 @@ internal sealed class SessionTable(PayloadCodec codec)
     public ulong ConfirmedBuild { get; set; }
 
     /// <summary>
-    /// The last transaction that was applied, which the next must name as its predecessor. It is kept here, because neither a
-    /// backup nor a moved slot may bring another group's along.
+    /// The last transaction that was applied, which the next must name as its predecessor. It is kept here, because a backup
+    /// must not bring another group's along.
     /// </summary>
     public TransactionId Head { get; set; }
 

@@ -68,7 +68,7 @@ internal static class CheckRules
     }
 
     /// <summary>
-    /// Returns the state that a majority confirms, or null. This one rule decides repairs, backups and slot moves.
+    /// Returns the state that a majority confirms, or null. This one rule decides repairs and backups.
     /// </summary>
     /// <param name="members">The members that have reported.</param>
     /// <param name="voters">The number of voters in the configuration.</param>

@@ -29,8 +29,8 @@ internal sealed record QuarantineArchive(
         }
 
         // This is a BackupManifest. That type belongs to Raft.Hosting, which depends on this package.
-        var parts = new[] { new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, LogTime, IsStale = true } };
-        var group = new { Name = Group, Kind = "Unpartitioned", Identity = Identity.ToString(), StateMachine, Parts = parts };
+        var part = new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, LogTime, IsStale = true };
+        var group = new { Name = Group, Kind = "Snapshot", Identity = Identity.ToString(), StateMachine, Part = part };
         var manifest = new { Id = id, StartedAt = Time, CompletedAt = Time, Groups = new[] { group } };
         records.Append(RecordKind.Manifest, JsonSerializer.SerializeToUtf8Bytes(manifest, JsonSerializerOptions.Web));
         yield return records.Take();

@@ -23,10 +23,8 @@ internal sealed class StateQuarantine(
             return;
         }
 
-        // A partition's snapshot is no state of the application's state machine, and must not be restored as one.
-        var name = state.Machine is IBackupSource ? state.Machine.GetType().Name : state.StateMachineName;
         var archive = new QuarantineArchive(
-            replica.Settings.Group, group, name, state.LastApplied, state.Version, replica.Clock.Now)
+            replica.Settings.Group, group, state.StateMachineName, state.LastApplied, state.Version, replica.Clock.Now)
         {
             LogTime = state.Sessions.Time,
         };

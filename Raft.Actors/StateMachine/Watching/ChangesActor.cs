@@ -94,7 +94,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         }
         else if (!hasLeader)
         {
-            // Fail the read: an empty response would hide from the client that this server is partitioned or removed and
+            // Fail the read: an empty response would hide from the client that this server is cut off or removed and
             // receives no changes.
             Sender.Tell(new Unavailable("it has no leader, so it may be missing changes"), Self);
         }

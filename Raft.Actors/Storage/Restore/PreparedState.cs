@@ -21,9 +21,6 @@ internal sealed class PreparedState(IStateMachineRestore restore) : IDisposable
     /// <summary>Whether the state machine has read and accepted the whole state.</summary>
     public bool IsReady { get; private set; }
 
-    /// <inheritdoc cref="IPartialRestore.IsOutdated" />
-    public bool IsOutdated => restore is IPartialRestore { IsOutdated: true };
-
     /// <summary>Why this release cannot use the state; null if it can, or until it <see cref="IsReady"/>.</summary>
     public string? Conflict => IsReady ? (restore as IRestoreCheck)?.FindConflict() : null;
 

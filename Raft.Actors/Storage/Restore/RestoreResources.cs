@@ -42,7 +42,7 @@ internal sealed record RestoreResources(string? Directory, Func<long, string?> F
         return needed <= limit / 100 * MaxHeapPercent
             ? null
             : $"the restored state does not fit into memory beside the current one: they need at least {needed} bytes, which is "
-                + $"over {MaxHeapPercent}% of the heap limit of {limit}. Raise the limit, restore fewer groups or partitions at "
-                + "a time, or restore into empty servers";
+                + $"over {MaxHeapPercent}% of the heap limit of {limit}. Raise the limit, restore fewer groups at a time, "
+                + "or restore into empty servers";
     }
 }

@@ -175,7 +175,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
                 "the upload was incomplete when completion was requested; retry the request", RaftOutcome.NotDone);
         }
 
-        if (isInPlace || _prepared is { IsOutdated: true })
+        if (isInPlace)
         {
             DiscardPrepared();
         }

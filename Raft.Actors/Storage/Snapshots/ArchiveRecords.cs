@@ -41,7 +41,7 @@ internal sealed class ArchiveRecords
     public ArchiveRecords() => _buffer.Write(Magic);
 
     /// <summary>The first bytes of an archive. The last one is the format version.</summary>
-    public static ReadOnlySpan<byte> Magic => "RAFTBKUP\u0003"u8;
+    public static ReadOnlySpan<byte> Magic => "RAFTBKUP\u0004"u8;
 
     /// <summary>The number of bytes that <see cref="Take"/> would return.</summary>
     public int BufferedBytes => _buffer.WrittenCount;

@@ -220,7 +220,7 @@ internal sealed class Snapshotter : UntypedActor
         var header = new PeerHeader(
             ProtocolVersion.Current, _settings.Group, _settings.ServerId, chunk.Header.From, chunk.Header.Term)
         {
-            Identity = PeerIdentity.None with { Kind = _settings.Kind },
+            Identity = PeerIdentity.None,
         };
         sender.Tell(new InstallSnapshotResponse(header, chunk.Sequence, InstallStatus.Receiving, offset), Context.Parent);
     }

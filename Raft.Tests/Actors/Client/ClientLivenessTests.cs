@@ -1,9 +1,4 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol.Serialization;
-using Raft.Partitions;
-using Raft.Partitions.Client;
-using Raft.Partitions.Messages;
-using Raft.Partitions.StateMachine;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
@@ -103,92 +98,6 @@ public sealed class ClientLivenessTests
         (identity, isStarting) = (new GroupIdentity(2), false);
 
         RunUntil(() => messages[^1] is WatchEnded { End: WatchEnd.Compacted }, seconds: 7);
-    }
-
-    [Theory]
-    [InlineData("new", 3)]
-    [InlineData("new", 9)]
-    [InlineData("old", 3)]
-    public void Partition_client_adopts_a_map_that_was_bootstrapped_again_or_recovered(string identity, int generation)
-    {
-        StartGroup();
-        var map = MapOf("old", 9, OldServer);
-        var groups = new GroupAccess(
-            _world.ClientSettings with { Contacts = [OldServer] },
-            (partition, address) => FakeServer(request => request switch
-            {
-                Read read when partition == Partition.MapId => new ReadResult(1, map.Query(read.Query)),
-                Read => new ReadResult(1, SlotEnvelope.WrapResult(address)),
-                _ => Statuses.Of("n", RaftRole.Leader, 1),
-            }),
-            1);
-        var codec = RaftSerialization.CodecOf(_clock.System);
-        var router = Spawn(Props.Create(() => new RouterActor(groups, codec)));
-        Assert.Equal(OldServer, ReadSlot());
-
-        map = MapOf(identity, generation, NewServer);
-        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(7));
-
-        Assert.Equal(NewServer, ReadSlot());
-
-        object? ReadSlot() => ((ReadResult)Ask(router, new SlotRequest(0, new ClientRequest(new Read("address"))))).Result;
-    }
-
-    /// <summary>The router's map is up to five seconds old, so it can still be that of the lost cluster.</summary>
-    [Theory]
-    [InlineData("new", 1, 2, 0, false)]
-    [InlineData("new", 2, 2, 0, false)]
-    [InlineData("new", 2, 2, 7, false)]
-    [InlineData("old", 2, 2, 0, true)]
-    [InlineData("old", 2, 2, 7, true)]
-    [InlineData("new", 1, 1, 7, true)]
-    public void Slot_watch_continues_only_in_the_same_group_or_after_a_move(
-        string nextMap, int nextPartition, uint nextGroup, int seconds, bool continues)
-    {
-        StartGroup();
-        var map = MapOf("old", 1, OldServer);
-        var identity = new GroupIdentity(1);
-        var owner = 1;
-        var codec = RaftSerialization.CodecOf(_clock.System);
-        var changes = SlotEnvelope.WrapResult(SlotChanges.Write(new ChangesRead(5, []), codec));
-        var groups = new GroupAccess(
-            _world.ClientSettings with { Contacts = [OldServer] },
-            (partition, _) => FakeServer(request => request switch
-            {
-                Read read when partition == Partition.MapId => new ReadResult(1, map.Query(read.Query)),
-                Read when partition != owner => new Unavailable("it has no such partition"),
-                Read => new ReadResult(1, changes) { Source = new ChangeSource(identity) },
-                _ => Statuses.Of("n", RaftRole.Leader, 1),
-            }),
-            1);
-        var router = Spawn(Props.Create(() => new RouterActor(groups, codec)));
-        var cursor = new WatchCursor(1, default, _world.ClientSettings);
-        cursor.Advance((ChangesRead)Poll());
-
-        map = MapOf(nextMap, 2, OldServer, nextPartition);
-        identity = new GroupIdentity(nextGroup);
-        owner = nextPartition;
-        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(seconds));
-
-        Assert.IsType(continues ? typeof(ChangesRead) : typeof(ChangesCompacted), Poll());
-
-        object Poll() => Ask(router, new SlotRequest(0, cursor.NextRequest(TimeSpan.Zero)));
-    }
-
-    private static MapMachine MapOf(string identity, long generation, string address, int partition = 1)
-    {
-        var machine = new MapMachine();
-        using var restore = machine.BeginRestore();
-        restore.Add(PartitionJson.Write(new PartitionMap
-        {
-            Identity = identity,
-            Generation = generation,
-            Servers = [new PartitionServer("n", address)],
-            Partitions = [new Partition(partition) { Replicas = ["n"], IsBootstrapped = true }],
-            Owners = [.. Enumerable.Repeat(partition, Slots.Count)],
-        }));
-        restore.Complete();
-        return machine;
     }
 
     // A simulation is bound to the thread that creates it, and xUnit may run the test class's constructor on a different

@@ -141,28 +141,6 @@ public sealed class PeerFilterTests
     }
 
     /// <summary>
-    /// Group kinds are given by their wire values: 0 ordinary, 1 map, 2 fixed map.
-    /// </summary>
-    [Theory]
-    [InlineData(0, 1, true, false)]
-    [InlineData(0, 1, false, false)]
-    [InlineData(1, 2, true, false)]
-    [InlineData(1, 0, false, false)]
-    [InlineData(1, 0, true, false)]
-    [InlineData(1, 1, false, true)]
-    public void Sender_with_another_group_kind_is_rejected(
-        byte localKind, byte senderKind, bool hasGroupIdentity, bool isAccepted)
-    {
-        var header = ValidHeader with { Identity = ValidHeader.Identity! with { Kind = (GroupKind)senderKind } };
-        var entries = new AppendEntries(header, 1, 0, 0, [], 0);
-        var local = new LocalIdentity(hasGroupIdentity ? ValidHeader.Identity.Group : default, HasEntries: hasGroupIdentity);
-
-        var refusal = new PeerFilter("test", Server1, (GroupKind)localKind).GetRejection(entries, Members, default, false, local);
-
-        Assert.Equal(isAccepted ? null : PeerRefusalKind.Group, refusal?.Kind);
-    }
-
-    /// <summary>
     /// An empty server may respond, because the leader has to catch it up. It may not act as a leader or a candidate.
     /// </summary>
     [Fact]

@@ -26,18 +26,6 @@ public sealed class FollowerLinkTests
         Assert.False(_link.IsResponseFromFollower(Header(Follower, Leader, new GroupIdentity(8))));
 
     [Fact]
-    public void Response_from_a_partition_map_server_is_ignored_in_an_ordinary_group()
-    {
-        var ordinary = Header(Follower, Leader, LocalGroup);
-        var fromMap = ordinary with { Identity = ordinary.Identity with { Kind = GroupKind.Map } };
-        var mapLink = _link with { Identity = _link.Identity with { Kind = GroupKind.Map } };
-
-        Assert.False(_link.IsResponseFromFollower(fromMap));
-        Assert.True(mapLink.IsResponseFromFollower(fromMap));
-        Assert.False(mapLink.IsResponseFromFollower(ordinary));
-    }
-
-    [Fact]
     public void Response_without_a_group_identity_is_accepted_from_a_follower_catching_up() =>
         Assert.True(_link.IsResponseFromFollower(Header(Follower, Leader, default)));
 

@@ -82,7 +82,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     public async Task Replica_that_throws_on_a_local_fault_restarts_and_converges_with_the_others()
     {
         _decorate = static (server, incarnation, machine) =>
-            server == Id(2) && incarnation == 1 ? new ThrowsAt("c5", machine) : machine;
+            new ThrowsAt(server == Id(2) && incarnation == 1 ? "c5" : null, machine);
         StartGroup(3);
         var commands = Enumerable.Range(0, 10).Select(static number => $"c{number}").ToArray();
         foreach (var command in commands)
@@ -209,10 +209,8 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     /// <summary>Simulates a fault local to one replica, such as a full disk.</summary>
-    private sealed class ThrowsAt(string text, IStateMachine inner) : IStateMachine, IStateMachineWrapper
+    private sealed class ThrowsAt(string? text, IStateMachine inner) : IStateMachine
     {
-        public IStateMachine Inner => inner;
-
         public object? Apply(in Command command) =>
             Text(command.Bytes) == text ? throw new IOException("the test's replica has a local fault") : inner.Apply(in command);
 

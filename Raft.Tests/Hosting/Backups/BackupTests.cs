@@ -4,7 +4,6 @@ using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Hosting.Backups;
@@ -23,15 +22,15 @@ public sealed class BackupTests : IAsyncLifetime
     private readonly List<RaftRuntime> _runtimes = [];
 
     [Fact]
-    public async Task Restore_into_other_partitions_has_every_kind_of_state_and_higher_tokens()
+    public async Task Restore_into_a_new_cluster_has_every_kind_of_state_and_higher_tokens()
     {
-        var (old, fresh) = (Start(3, lockPartitions: 2, entityPartitions: 2), Start(2, lockPartitions: 1, entityPartitions: 2));
+        var (old, fresh) = (StartStore(), StartStore());
         var archive = await FillAndBackUpAsync(old);
 
-        // This lock's slot was empty when the backup was taken.
+        // The backup does not know this lock.
         var token = await old.TokenOfAsync("report");
         var restoredAfter = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds() * TimeSpan.MicrosecondsPerMillisecond;
-        await fresh.Partitions.For("stray").ApplyAsync(new Note("stray"));
+        await fresh.Runtime.GetClient(Store.Diary).ApplyAsync(new Note("stray"));
         await fresh.Runtime.Backups.RestoreAsync(archive);
 
         Assert.All(await fresh.ReadAsync(), static keys => Assert.Equal(Keys, keys));
@@ -43,7 +42,7 @@ public sealed class BackupTests : IAsyncLifetime
     [Fact]
     public async Task Restore_that_cannot_succeed_changes_nothing()
     {
-        var (old, fresh) = (Start(1), Start(1));
+        var (old, fresh) = (StartStore(), StartStore());
         var bytes = (await FillAndBackUpAsync(old)).ToArray();
         await fresh.WriteAsync("own");
         var damaged = bytes.ToArray();
@@ -53,8 +52,6 @@ public sealed class BackupTests : IAsyncLifetime
         await Assert.ThrowsAsync<InvalidDataException>(() => fresh.Runtime.Backups.RestoreAsync(new MemoryStream(bytes[..^1])));
         await AssertRefusedAsync("'entities'", new());
         await AssertRefusedAsync("no group 'other'", new() { Groups = ["other"] });
-        await AssertRefusedAsync("name its group", new() { Partition = 1 });
-        await AssertRefusedAsync("no partition 9", new() { Groups = [Store.Notes], Partition = 9 });
         await fresh.Runtime.Backups.RestoreAsync(new MemoryStream(bytes), new() { Groups = [Store.Diary], IsDryRun = true });
         Assert.All(await fresh.ReadAsync(), static keys => Assert.Equal(["own"], keys));
 
@@ -72,7 +69,7 @@ public sealed class BackupTests : IAsyncLifetime
     {
         const string SmallCommands =
             "raft.groups.entities.admission.max-command-bytes = 64KiB, raft.persistence.page-bytes = 8KiB";
-        var (old, fresh) = (Start(1), Start(1, hocon: SmallCommands));
+        var (old, fresh) = (StartStore(), StartStore(SmallCommands));
         for (var batch = 0; batch < 20; batch++)
         {
             await EntitiesOf(old).ApplyAsync<EventsAppended>(Replica.Append("large", 20 * batch, 20, bytes: 10_000));
@@ -96,26 +93,24 @@ public sealed class BackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Restore_of_one_partition_leaves_all_other_state_unchanged()
+    public async Task Restore_of_one_group_leaves_all_other_state_unchanged()
     {
-        var store = Start(2);
+        var store = StartStore();
         var archive = await FillAndBackUpAsync(store);
         string[] later = [.. Keys.Select(static key => $"later-{key}")];
         await Task.WhenAll(later.Select(store.WriteAsync));
-        var map = await store.Partitions.GetMapAsync();
 
-        await store.Runtime.Backups.RestoreAsync(archive, new() { Groups = [Store.Notes], Partition = map.Owners[0] });
+        await store.Runtime.Backups.RestoreAsync(archive, new() { Groups = [Store.Diary] });
 
         var state = await store.ReadAsync();
-        Assert.Equal([.. Keys, .. later], state[0]);
-        Assert.Equal(
-            [.. Keys, .. later.Where(key => map.Owners[Raft.Partitions.Slots.Of(key)] != map.Owners[0])], state[1]);
+        Assert.Equal(Keys, state[0]);
+        Assert.All(state[1..], keys => Assert.Equal([.. Keys, .. later], keys));
     }
 
     [Fact]
-    public async Task Rollback_of_partitioned_locks_keeps_their_current_holders()
+    public async Task Rollback_of_locks_keeps_their_current_holders()
     {
-        var store = Start(1, lockPartitions: 2);
+        var store = StartStore();
         var archive = await FillAndBackUpAsync(store);
         await using var held = await store.Runtime.Locks.AcquireAsync("report");
 
@@ -123,25 +118,6 @@ public sealed class BackupTests : IAsyncLifetime
 
         await using var other = store.Runtime.CreateLockClient(null);
         Assert.Null(await other.AcquireAsync("report", TimeSpan.Zero));
-    }
-
-    [Fact]
-    public async Task Backups_during_a_split_contain_every_write_that_was_acknowledged_before()
-    {
-        var (old, fresh) = (Start(1, hocon: "raft.partitions.slots-per-move = 16"), Start(4));
-        await Task.WhenAll(Keys.Select(old.WriteAsync));
-        var map = await old.Partitions.SplitAsync((await old.Partitions.GetMapAsync()).Owners[0]);
-        var archives = new List<MemoryStream>();
-        for (; map.Reshaping is not null; map = await old.Partitions.GetMapAsync())
-        {
-            archives.Add(await BackUpAsync(old, new() { Groups = [Store.Notes] }));
-        }
-
-        foreach (var archive in archives.Where((_, position) => position % (1 + (archives.Count / 4)) == 0))
-        {
-            await fresh.Runtime.Backups.RestoreAsync(archive);
-            Assert.Equal(Keys, (await fresh.ReadAsync())[1]);
-        }
     }
 
     [Fact]
@@ -153,7 +129,7 @@ public sealed class BackupTests : IAsyncLifetime
         archive.Position = 0;
         await Start(fresh).Backups.RestoreAsync(archive);
 
-        Assert.Equal(3, Assert.Single(Assert.Single(manifest.Groups).Parts).Number);
+        Assert.Equal(3, Assert.Single(manifest.Groups).Part.Number);
         Assert.Equal(100, fresh.Count);
     }
 
@@ -197,24 +173,18 @@ public sealed class BackupTests : IAsyncLifetime
 
     public Task DisposeAsync() => Task.WhenAll(_runtimes.Select(static runtime => runtime.DisposeAsync().AsTask()));
 
-    private static EntityClient EntitiesOf(Store store) => RaftPersistence.Get(store.Runtime).Groups.All[0];
+    private static EntityClient EntitiesOf(Store store) => RaftPersistence.Get(store.Runtime).Group;
 
     private static async Task<MemoryStream> FillAndBackUpAsync(Store store)
     {
         await Task.WhenAll(Keys.Select(store.WriteAsync));
-        return await BackUpAsync(store, new());
-    }
-
-    private static async Task<MemoryStream> BackUpAsync(Store store, BackupOptions options)
-    {
         var archive = new MemoryStream();
-        await store.Runtime.Backups.WriteAsync(archive, options);
+        await store.Runtime.Backups.WriteAsync(archive);
         archive.Position = 0;
         return archive;
     }
 
-    private Store Start(int partitions, int lockPartitions = 0, int entityPartitions = 0, string hocon = "") =>
-        new(Start(raft => Store.AddTo(raft.AddHocon($"{Settings}\n{hocon}"), partitions, lockPartitions, entityPartitions)));
+    private Store StartStore(string hocon = "") => new(Start(raft => Store.AddTo(raft.AddHocon($"{Settings}\n{hocon}"))));
 
     private RaftRuntime Start(IStateMachine stateMachine) => Start(raft => raft
         .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }")

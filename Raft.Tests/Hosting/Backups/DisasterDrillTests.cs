@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -15,7 +16,7 @@ namespace Raft.Tests.Hosting.Backups;
 public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
 {
     public const string Command = "store";
-    private const int Partitions = 16;
+    private const string Ballast = "ballast";
 
     private readonly TemporaryDirectory _directory = new();
     private readonly ConcurrentQueue<string> _acknowledged = new();
@@ -25,10 +26,10 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
     private string Archive => _directory["monday.raftbackup"];
 
     [Fact]
-    public async Task Backup_during_a_split_and_a_kill_restores_every_acknowledged_write_onto_fewer_servers()
+    public async Task Backup_during_a_kill_restores_every_acknowledged_write_onto_fewer_servers()
     {
         var (acknowledged, token) = await BackUpAndDestroyAsync();
-        Assert.Contains("notes: ", await RunAsync(0, "backup", "verify", Archive));
+        Assert.Contains("diary: ", await RunAsync(0, "backup", "verify", Archive));
 
         using var fresh = Start(3);
         await using var client = StartClient(fresh);
@@ -56,7 +57,7 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.AddFilter("Microsoft", LogLevel.Warning);
-        builder.Services.AddRaft(static raft => Store.AddTo(raft, Partitions));
+        builder.Services.AddRaft(AddGroups);
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         var application = builder.Build();
         application.MapRaft(operate: "all");
@@ -64,13 +65,15 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
         return 0;
     }
 
+    private static void AddGroups(RaftBuilder raft) => Store.AddTo(raft.AddDictionary<int, byte[]>(Ballast));
+
     private static string UrlOf(HostProcess host) => $"{host.Options.Http}raft";
 
     private static string ServersOf(HostGroup group) =>
         string.Join(',', group.Hosts.Select(host => $"{host.Id}@{group.AddressOf(host)}"));
 
     private static RaftRuntime StartClient(HostGroup group) => RaftRuntime.Start(
-        static raft => Store.AddTo(raft.AddHocon("akka.loglevel = OFF"), Partitions),
+        static raft => AddGroups(raft.AddHocon("akka.loglevel = OFF")),
         new ConfigurationBuilder().AddCommandLine(
         [
             "Raft:ClientOnly=true", "Raft:Address=127.0.0.1:0", $"Raft:Servers={ServersOf(group)}",
@@ -92,8 +95,6 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
                 ["Raft__ServerId"] = host.Id,
                 ["Raft__Servers"] = ServersOf(group),
                 ["Raft__Storage__Directory"] = host.Options.DataDirectory,
-                ["Raft__Partitions__Interval"] = "500ms",
-                ["Raft__Partitions__SlotsPerMove"] = "1",
             }));
             host.Start();
         }
@@ -108,11 +109,15 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
         await using var client = StartClient(group);
         var store = new Store(client);
         await Task.WhenAll(Enumerable.Range(0, 300).Select(key => WriteAsync(store, $"first-{key}")));
+
+        // Data that cannot be compressed makes the download last until the kill.
+        var ballast = client.GetDictionary<int, byte[]>(Ballast);
+        for (var key = 0; key < 128; key++)
+        {
+            await ballast.SetAsync(key, RandomNumberGenerator.GetBytes(256 * 1024));
+        }
+
         var load = Task.WhenAll(Enumerable.Range(0, 4).Select(writer => Task.Run(() => KeepWritingAsync(store, writer))));
-        var split = (await store.Partitions.SplitAsync((await store.Partitions.GetMapAsync()).Owners[0])).Reshaping!;
-        await group.EventuallyAsync(
-            async () => Assert.NotEqual(split.Slots.Length, (await store.Partitions.GetMapAsync()).Reshaping?.Slots.Length),
-            Store.WaitTimeout);
 
         // The kill hits the server that serves the backup, once the download has begun.
         string[] acknowledged = [.. _acknowledged];
@@ -123,9 +128,8 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
         }
 
         group.Hosts[0].Kill();
-        var slotsLeft = (await store.Partitions.GetMapAsync()).Reshaping?.Slots.Length;
         Assert.Contains("starting again", await backup);
-        group.Log($"{acknowledged.Length} keys acknowledged before the backup; {slotsLeft} slots left to move at the kill");
+        group.Log($"{acknowledged.Length} keys acknowledged before the backup");
 
         _isStopping = true;
         await load;

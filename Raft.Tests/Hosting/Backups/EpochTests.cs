@@ -1,17 +1,12 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Servers.Maintenance;
 using Raft.Collections;
 using Raft.Hosting;
-using Raft.Partitions;
-using Raft.Partitions.Messages;
-using Raft.Partitions.StateMachine;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;
 
@@ -28,23 +23,21 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
 
     private IReplicatedDictionary<string, string> Dictionary => _runtime!.GetDictionary<string, string>("names");
 
-    private EntityClient Entities => RaftPersistence.Get(_runtime!).Groups.All[0];
+    private EntityClient Entities => RaftPersistence.Get(_runtime!).Group;
 
     /// <summary>Both rewinds start from the same state, so the second knows nothing of the first.</summary>
     [Theory]
     [Trait("Category", LongTest.Category)]
-    [InlineData(EpochCause.Restore, 0)]
-    [InlineData(EpochCause.Recovery, 0)]
-    [InlineData(EpochCause.Restore, 1)]
-    [InlineData(EpochCause.Recovery, 1)]
-    public async Task Repeated_rewinds_issue_no_number_twice_and_refuse_the_lost_ones(EpochCause cause, int partitions)
+    [InlineData(EpochCause.Restore)]
+    [InlineData(EpochCause.Recovery)]
+    public async Task Repeated_rewinds_issue_no_number_twice_and_refuse_the_lost_ones(EpochCause cause)
     {
-        Start("original", partitions);
+        Start("original");
         var kept = await WriteAsync(after: 0);
         await _runtime!.Backups.WriteAsync(_directory["archive"]);
         await StopAsync();
         DirectoryCopy.Create(_directory["original"], _directory["survivor"]);
-        Start("original", partitions);
+        Start("original");
         var lost = await WriteAsync(after: 1);
 
         foreach (var name in new[] { "first", "second" })
@@ -54,14 +47,11 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
             {
                 DirectoryCopy.Create(_directory["survivor"], _directory[name]);
                 await RecoverAsync(name);
-                Start(name, partitions);
-                var maps = new DirectoryInfo(_directory[name]).GetDirectories("*.p1")
-                    .Select(group => _runtime.GetPartitionClient(Partition.ParentOf(group.Name)!));
-                await Task.WhenAll(maps.Select(static map => Repairs.RetryAsync(() => map.RebuildMapAsync())));
+                Start(name);
             }
             else
             {
-                Start(name, partitions);
+                Start(name);
                 await using var archive = File.OpenRead(_directory["archive"]);
                 await _runtime.Backups.RestoreAsync(archive);
             }
@@ -83,16 +73,14 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
         }
     }
 
-    [Theory]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    [InlineData(0)]
-    [InlineData(1)]
-    public async Task New_group_issues_no_number_of_the_lost_one_and_refuses_them_all(int partitions)
+    public async Task New_group_issues_no_number_of_the_lost_one_and_refuses_them_all()
     {
-        Start("lost", partitions);
+        Start("lost");
         var lost = await WriteAsync(after: 0);
         await StopAsync();
-        Start("new", partitions);
+        Start("new");
 
         var first = await WriteAsync(after: 0);
 
@@ -163,33 +151,6 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
-    public async Task Rebuilt_map_starts_an_epoch_that_stays_with_a_slot_when_it_moves()
-    {
-        Start("data", partitions: 2);
-        var before = await Dictionary.SetAsync("key", "value");
-        await Task.WhenAll(Keys().ForSlot(0).ApplyAsync(new byte[1]), Keys().ForSlot(Slots.Count - 1).ApplyAsync(new byte[1]));
-        await StopAsync();
-        Directory.Delete(_directory["data", "keys"], recursive: true);
-        Start("data", partitions: 2);
-
-        var map = await Repairs.RetryAsync(() => Keys().RebuildMapAsync());
-        var rebuilt = (await Dictionary.GetAsync("key"))!.Version;
-        var owner = map.Owners[Slots.Of("names")];
-        await Keys().MergeAsync(owner, 3 - owner);
-        using var timeout = new CancellationTokenSource(Store.WaitTimeout);
-        while ((await Keys().GetMapAsync(timeout.Token)).Owners.Contains(owner))
-        {
-            await Task.Delay(50, timeout.Token);
-        }
-
-        Assert.True(rebuilt > before);
-        Assert.True(await Dictionary.SetAsync("key", "moved") > rebuilt);
-
-        PartitionClient Keys() => _runtime!.GetPartitionClient("keys");
-    }
-
-    [Fact]
     public void Rewinds_with_a_clock_behind_the_last_epoch_repeat_none_of_its_numbers()
     {
         var lastKnown = At(Now).ContinueAfter(7) + 100;
@@ -249,21 +210,6 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public void Reset_entity_partition_refuses_all_old_offsets_until_a_backup_brings_their_events_back()
-    {
-        using Replica lost = new(), reset = new();
-        lost.Apply(Replica.Append("a", 0, 2));
-        lost.Commit();
-        var open = PartitionJson.Write<PartitionCommand>(new OpenPartition([0]) { Map = "map", Fence = 7 });
-
-        new FixedPartitionMachine(reset.Log, new PayloadCodec([])).Apply(new Command(1, 1, open, null, default, Now));
-
-        reset.Ask<NotAccepted>(EventsAfter(1));
-        lost.BackupCommands(1000).ForEach(command => reset.Apply(command));
-        Assert.Equal(2, Assert.Single(reset.Ask<EventPage>(EventsAfter(1)).Events).Position);
-    }
-
-    [Fact]
     public void New_group_that_repeats_an_import_refuses_the_offsets_of_the_lost_one()
     {
         using Replica lost = new(), fresh = new();
@@ -318,7 +264,7 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
         }
     }
 
-    private void Start(string name, int partitions = 0) => _runtime = RaftRuntime.Start(raft => raft
+    private void Start(string name) => _runtime = RaftRuntime.Start(raft => raft
         .AddHocon($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
             raft {
@@ -328,10 +274,10 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
               storage.directory = {{HoconText.Quote(_directory[name])}}
             }
             """)
-        .AddDictionary<string, string>("names", partitions, "keys")
-        .AddLocks(partitions: partitions)
+        .AddDictionary<string, string>("names", "keys")
+        .AddLocks()
         .ConfigureClients(static client => client with { Timeout = Store.WaitTimeout })
-        .AddPersistence(partitions: partitions));
+        .AddPersistence());
 
     private async Task StopAsync()
     {

@@ -3,7 +3,6 @@ using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Hosting.Backups;
@@ -12,27 +11,22 @@ namespace Raft.Tests.Hosting.Backups;
 [Trait("Category", LongTest.Category)]
 public sealed class RestoreRefusalTests
 {
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Unreadable_state_is_refused(bool isPartitioned)
+    [Fact]
+    public async Task Unreadable_state_is_refused()
     {
-        await using var source = Start(raft => AddLast(raft, static () => new Counter(bytes: 4), isPartitioned));
-        await using var target = Start(raft => AddLast(raft, static () => new Counter(bytes: 8), isPartitioned));
+        await using var source = Start(static raft => raft.AddGroup("last", static () => new Counter(bytes: 4)));
+        await using var target = Start(static raft => raft.AddGroup("last", static () => new Counter(bytes: 8)));
 
         await AssertRefusedAsync(source, target, "the state machine cannot read");
 
-        var last = isPartitioned ? target.GetPartitionClient("last").ForSlot(0) : target.GetClient("last");
-        Assert.Equal(1L, (await last.ApplyAsync(new byte[1])).Result);
+        Assert.Equal(1L, (await target.GetClient("last").ApplyAsync(new byte[1])).Result);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Readable_state_of_another_state_machine_is_refused(bool isPartitioned)
+    [Fact]
+    public async Task Readable_state_of_another_state_machine_is_refused()
     {
-        await using var source = Start(raft => AddLast(raft, static () => new OtherCounter(), isPartitioned));
-        await using var target = Start(raft => AddLast(raft, static () => new Counter(), isPartitioned));
+        await using var source = Start(static raft => raft.AddGroup("last", static () => new OtherCounter()));
+        await using var target = Start(static raft => raft.AddGroup("last", static () => new Counter()));
 
         await AssertRefusedAsync(source, target, "'OtherCounter', but the group has 'Counter'");
     }
@@ -43,11 +37,11 @@ public sealed class RestoreRefusalTests
         await using var source = Start(static raft => raft.AddPersistence());
         await using var target = Start(static raft => raft.AddPersistence()
             .AddHocon("raft.groups.entities.admission.max-command-bytes = 64KiB, raft.persistence.page-bytes = 8KiB"));
-        await RaftPersistence.Get(source).Groups.All[0].ApplyAsync<EventsAppended>(Replica.Append("large", 0, 1, bytes: 80_000));
+        await RaftPersistence.Get(source).Group.ApplyAsync<EventsAppended>(Replica.Append("large", 0, 1, bytes: 80_000));
 
         await AssertRefusedAsync(source, target, "max-command-bytes");
 
-        await RaftPersistence.Get(target).Groups.All[0].ApplyAsync<EventsAppended>(Replica.Append("own", 0, 1));
+        await RaftPersistence.Get(target).Group.ApplyAsync<EventsAppended>(Replica.Append("own", 0, 1));
     }
 
     [Fact]
@@ -87,9 +81,6 @@ public sealed class RestoreRefusalTests
         await runtime.Backups.WriteAsync(archive);
         return archive.ToArray();
     }
-
-    private static RaftBuilder AddLast(RaftBuilder raft, Func<Counter> stateMachine, bool isPartitioned) =>
-        isPartitioned ? raft.AddPartitionedGroup("last", 2, stateMachine) : raft.AddGroup("last", stateMachine);
 
     private static RaftRuntime Start(Action<RaftBuilder> addLast) => RaftRuntime.Start(raft => addLast(raft
         .UseTemporaryServer()

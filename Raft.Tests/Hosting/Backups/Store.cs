@@ -1,9 +1,8 @@
 using Raft.Collections;
 using Raft.Hosting;
-using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Tests.Partitions;
+using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Hosting.Backups;
@@ -12,50 +11,40 @@ namespace Raft.Tests.Hosting.Backups;
 internal sealed class Store(RaftRuntime runtime)
 {
     public const string Diary = "diary";
-    public const string Notes = "notes";
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     public RaftRuntime Runtime => runtime;
 
-    public Raft.Partitions.PartitionClient Partitions => runtime.GetPartitionClient(Notes);
-
     public IReplicatedDictionary<string, string> Dictionary => runtime.GetDictionary<string, string>("names");
 
-    public static void AddTo(RaftBuilder raft, int partitions, int lockPartitions = 0, int entityPartitions = 0) => raft
+    public static void AddTo(RaftBuilder raft) => raft
         .AddGroup(Diary, static () => new Notebook(), Notebook.Types)
-        .AddPartitionedGroup(Notes, partitions, static () => new Notebook(), Notebook.Types)
         .AddDictionary<string, string>("names")
-        .AddLocks(partitions: lockPartitions)
+        .AddLocks()
         .ConfigureClients(static client => client with { Timeout = WaitTimeout })
-        .AddPersistence(partitions: entityPartitions);
+        .AddPersistence();
 
-    /// <summary>Writes a key to the plain group, the partitioned group, the dictionary and an entity.</summary>
+    /// <summary>Writes a key to the diary, the dictionary and an entity.</summary>
     public Task WriteAsync(string key) => Task.WhenAll(
         runtime.GetClient(Diary).ApplyAsync(new Note(key)),
-        Partitions.For(key).ApplyAsync(new Note(key)),
         Dictionary.SetAsync(key, key),
-        RaftPersistence.Get(runtime).Groups.For(key).ApplyAsync<EventsAppended>(Replica.Append(key, 0, 1)));
+        RaftPersistence.Get(runtime).Group.ApplyAsync<EventsAppended>(Replica.Append(key, 0, 1)));
 
     /// <summary>Reads the sorted keys of each kind of state, with any duplicates.</summary>
     public async Task<string[][]> ReadAsync()
     {
-        var slots = await Task.WhenAll(Enumerable.Range(0, Slots.Count).Select(slot => ReadNotesAsync(Partitions.ForSlot(slot))));
+        var entities = RaftPersistence.Get(runtime).Group;
         var events = new List<string>();
-        foreach (var group in RaftPersistence.Get(runtime).Groups.All)
+        for (var after = 0L;
+            await entities.ReadAsync<EventPage>(new ReadEvents(null, after, long.MaxValue, 1 << 16)) is { Events: [_, ..] page };
+            after = page[^1].Position)
         {
-            for (var after = 0L;
-                await group.ReadAsync<EventPage>(new ReadEvents(null, after, long.MaxValue, 1 << 16)) is { Events: [_, ..] page };
-                after = page[^1].Position)
-            {
-                events.AddRange(page.Select(static stored => stored.Entity));
-            }
+            events.AddRange(page.Select(static stored => stored.Entity));
         }
 
-        Assert.All(slots, (keys, slot) => Assert.All(keys, key => Assert.Equal(slot, Slots.Of(key))));
         IEnumerable<string>[] kinds =
         [
             await ReadNotesAsync(runtime.GetClient(Diary)),
-            slots.SelectMany(static keys => keys),
             (await Dictionary.GetAllAsync()).Value.Values,
             events,
         ];

@@ -7,8 +7,6 @@ using Raft.Collections;
 using Raft.Collections.Hosting;
 using Raft.Collections.StateMachine;
 using Raft.Hosting;
-using Raft.Partitions.Messages;
-using Raft.Partitions.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting.Collections;
@@ -30,9 +28,9 @@ public sealed class DictionaryQuotaTests
     }
 
     [Fact]
-    public void Partition_admits_only_removals_and_quota_changes_into_the_disk_reserve()
+    public void Store_admits_only_removals_and_quota_changes_into_the_disk_reserve()
     {
-        var partition = new PartitionMachine(static () => new KeyValueStateMachine(), null!);
+        var store = new KeyValueStateMachine();
         var (put, delete) = (KeyValueCommand.Put("a"u8.ToArray(), default), KeyValueCommand.Delete("b"u8.ToArray()));
         ReadOnlyMemory<byte>[] commands =
         [
@@ -43,26 +41,21 @@ public sealed class DictionaryQuotaTests
 
         Assert.Equal(
             [true, true, true, false, false],
-            commands.Select(command => partition.MayUseDiskReserve(command, SlotEnvelope.Wrap(7, []))));
+            commands.Select(command => store.MayUseDiskReserve(command, default)));
     }
 
     [Fact]
-    public void Quota_check_reports_an_unknown_usage_an_undeclared_slot_and_the_sum_of_slots()
+    public void Quota_check_reports_an_unknown_or_a_high_usage()
     {
-        var health = new QuotaHealth(dictionaries: [], heapBytes: 600);
-        var half = new QuotaLevel(10, 100) { Slot = 7, TotalBytes = 50 };
-
-        Assert.Null(health.FindProblem([("g", null), ("g.p1", half), ("g.p2", half)]));
-        Assert.Contains("usage of 'g' is unknown", health.FindProblem([("g", QuotaLevel.Unknown)]));
-        Assert.StartsWith("hash slot 7: 80 bytes", health.FindProblem([("g.p1", half with { UsedBytes = 80 })]));
-        Assert.Contains("use 150 bytes together", health.FindProblem([("g.p1", half), ("g.p2", half), ("g.p3", half)]));
+        Assert.Null(QuotaHealth.FindProblem("g", level: null));
+        Assert.Null(QuotaHealth.FindProblem("g", new QuotaLevel(10, 100)));
+        Assert.Contains("usage of 'g' is unknown", QuotaHealth.FindProblem("g", QuotaLevel.Unknown));
+        Assert.StartsWith("80 bytes of the quota of 100", QuotaHealth.FindProblem("g", new QuotaLevel(80, 100)));
     }
 
-    [Theory]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    [InlineData(0)]
-    [InlineData(2)]
-    public async Task Dictionary_warns_before_its_quota_refuses_beyond_it_and_resumes_after_a_removal_or_a_raise(int partitions)
+    public async Task Dictionary_warns_before_its_quota_refuses_beyond_it_and_resumes_after_a_removal_or_a_raise()
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
@@ -70,7 +63,7 @@ public sealed class DictionaryQuotaTests
             .UseTemporaryServer()
             .ConfigureClients(static client => client with { Timeout = CollectionsGroup.Timeout })
             .ConfigureHealthChecks(new RaftHealthOptions { Timeout = CollectionsGroup.Timeout })
-            .AddDictionary<string, byte[]>("d", partitions: partitions)
+            .AddDictionary<string, byte[]>("d")
             .AddDictionary<string, string>("other"));
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         await using var application = builder.Build();
@@ -83,7 +76,7 @@ public sealed class DictionaryQuotaTests
         await files.SetQuotaAsync(2500);
         await files.SetAsync("a", value);
 
-        // The check is degraded until every partition's replica has loaded its state.
+        // The check is degraded until the replica has loaded its state.
         using var deadline = new CancellationTokenSource(CollectionsGroup.Timeout);
         while ((await HealthAsync()).Status != HealthStatus.Healthy)
         {
@@ -97,11 +90,10 @@ public sealed class DictionaryQuotaTests
         Assert.Equal(HealthStatus.Degraded, warning.Status);
         Assert.Contains("2000 bytes of the quota of 2500 are in use (80%)", warning.Description, StringComparison.Ordinal);
         Assert.Equal(new QuotaExceeded(2000, 1000, 2500), refused.Failure);
-        Assert.Equal(partitions > 0, warning.Description!.Contains("dictionary 'd'", StringComparison.Ordinal));
         Assert.Equal((true, RaftOutcome.NotDone), (refused.IsPermanent, refused.Outcome));
         await Assert.ThrowsAsync<RaftRequestException>(() => files.TryCommitAsync(change => change.Set("c", value)));
         Assert.Equal(new QuotaUsage(2, 2000, 2500), await files.GetUsageAsync());
-        Assert.Equal(partitions == 0 ? new(2, 2000, 2500) : new QuotaUsage(0, 0, 64 << 20), await other.GetUsageAsync());
+        Assert.Equal(new QuotaUsage(2, 2000, 2500), await other.GetUsageAsync());
 
         Assert.True(await files.RemoveAsync("a"));
         Assert.True(await files.TryAddAsync("c", value));

@@ -10,7 +10,7 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Backups;
 
-/// <summary>Tests backup archives of an unpartitioned group of entities.</summary>
+/// <summary>Tests backup archives of a group of entities.</summary>
 public sealed class EntityBackupTests
 {
     [Fact]
@@ -60,14 +60,14 @@ public sealed class EntityBackupTests
         bytes[bytes.Length / 2] ^= 1;
         await File.WriteAllBytesAsync(damaged, bytes);
 
-        var part = Assert.Single(Assert.Single(written.Groups).Parts);
+        var part = Assert.Single(written.Groups).Part;
         var firstOffset = (await old.EventsAsync())[0].Position;
         Assert.Equal<(long?, long?)>((200, firstOffset + 204), (part.Events, part.LastOffset));
         await Assert.ThrowsAsync<IOException>(() => old.System.Runtime.Backups.WriteAsync(file));
         await AssertRestoreRefusedAsync(old, "not of this backup");
         await Assert.ThrowsAsync<InvalidDataException>(() => fresh.System.RestoreAsync(damaged));
         var restored = await fresh.System.RestoreAsync(file);
-        Assert.Equal(part, Assert.Single(Assert.Single(restored.Groups).Parts));
+        Assert.Equal(part, Assert.Single(restored.Groups).Part);
         await AssertSameEntitiesAsync(old, fresh);
 
         // A second restore does not roll anything back.

@@ -21,13 +21,11 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _groups.ForEach(static group => group.Dispose());
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(2)]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Source_offsets_are_rejected_even_after_a_second_copy(int partitions)
+    public async Task Source_offsets_are_rejected_even_after_a_second_copy()
     {
-        var groups = await StartAsync(partitions, partitions, partitions);
+        var groups = await StartAsync(3);
         await WriteOrdersAsync(groups[0], 5);
 
         foreach (var (source, target) in groups.Zip(groups[1..]))
@@ -49,13 +47,12 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [InlineData(0, false)]
-    [InlineData(2, true)]
+    [InlineData(false)]
+    [InlineData(true)]
     [Trait("Category", LongTest.Category)]
-    public async Task Carried_over_projection_receives_exactly_the_events_written_after_the_import(
-        int partitions, bool usesSnapshot)
+    public async Task Carried_over_projection_receives_exactly_the_events_written_after_the_import(bool usesSnapshot)
     {
-        var groups = await StartAsync(0, partitions);
+        var groups = await StartAsync(2);
         var (source, target) = (groups[0].Application, groups[1].Application);
         await WriteOrdersAsync(groups[0], 3);
         var read = await source.ToListAsync(source.Queries.CurrentEventsByTag(Tag, Offset.NoOffset()));
@@ -95,9 +92,9 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
     private static async Task WriteOrdersAsync(EntityGroup group, int count) =>
         await (await group.Application.StartAsync("orders")).WriteAsync([.. Enumerable.Repeat(new Tagged("sold", [Tag]), count)]);
 
-    private async Task<EntityGroup[]> StartAsync(params int[] partitions)
+    private async Task<EntityGroup[]> StartAsync(int count)
     {
-        EntityGroup[] groups = [.. partitions.Select(static count => new EntityGroup(1, string.Empty, count))];
+        EntityGroup[] groups = [.. Enumerable.Range(0, count).Select(static _ => new EntityGroup(1, string.Empty))];
         _groups.AddRange(groups);
         await Task.WhenAll(groups.Select(static group => group.InitializeAsync()));
         return groups;

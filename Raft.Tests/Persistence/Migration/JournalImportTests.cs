@@ -74,7 +74,7 @@ public sealed class JournalImportTests
         await AssertCopiedAsync(server, new EntityPayloadSerializer(system));
 
         await server.ApplyAsync(Replica.Append("long", 525, 1));
-        await new SnapshotClient(server.System.Groups.All[0]).DeleteAsync("long", SnapshotRange.All);
+        await new SnapshotClient(server.System.Group).DeleteAsync("long", SnapshotRange.All);
         Assert.Equal(
             new ImportReport(0, 2, 1, 0, 0, 0, lastImported), await JournalImport.RunAsync(system, [others], options));
     }
@@ -117,7 +117,7 @@ public sealed class JournalImportTests
         foreach (var (entity, number) in new[] { ("long", 2), ("long", 400), ("snapshot", 0) })
         {
             var range = SnapshotRange.All with { MaxNumber = number };
-            var (header, bytes) = Assert.NotNull(await new SnapshotClient(server.System.Groups.All[0]).LoadAsync(entity, range));
+            var (header, bytes) = Assert.NotNull(await new SnapshotClient(server.System.Group).LoadAsync(entity, range));
             Assert.Equal((number, SnapshotTime.Ticks), (header.Number, header.Timestamp));
             Assert.Equal(new string('s', 30 * number), payloads.Read(header.Serializer, header.Manifest, bytes));
         }

@@ -13,14 +13,12 @@ namespace Raft.Tests.Persistence.Migration;
 /// </summary>
 public sealed class RestoredGroupQueryTests
 {
-    [Theory]
-    [InlineData(0)]
-    [InlineData(2)]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Running_queries_fail_after_a_restore_and_new_ones_work(int partitions)
+    public async Task Running_queries_fail_after_a_restore_and_new_ones_work()
     {
         using var backups = new TemporaryDirectory();
-        using var directories = new EntityGroup(1, "persistence.resend-after = 200ms", partitions);
+        using var directories = new EntityGroup(1, "persistence.resend-after = 200ms");
         await directories.InitializeAsync();
         await using var group = directories;
         await using var application = new Application(group.ClientConfig);
@@ -70,13 +68,11 @@ public sealed class RestoredGroupQueryTests
     /// The new group has more events than the old one by the time the query reads again, so only the group identity reveals
     /// the change.
     /// </summary>
-    [Theory]
-    [InlineData(0)]
-    [InlineData(2)]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Backpressured_query_fails_after_its_group_restarts_without_data(int partitions)
+    public async Task Backpressured_query_fails_after_its_group_restarts_without_data()
     {
-        using var directories = new EntityGroup(1, "persistence.resend-after = 200ms", partitions);
+        using var directories = new EntityGroup(1, "persistence.resend-after = 200ms");
         await directories.InitializeAsync();
         await using var group = directories;
         await using var application = new Application(group.ClientConfig);

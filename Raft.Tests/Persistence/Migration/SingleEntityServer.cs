@@ -32,13 +32,13 @@ internal sealed class SingleEntityServer : IAsyncDisposable
         }
         """);
 
-    public Task<EntityResult> ApplyAsync(EntityCommand command) => System.Groups.All[0].ApplyAsync<EntityResult>(command);
+    public Task<EntityResult> ApplyAsync(EntityCommand command) => System.Group.ApplyAsync<EntityResult>(command);
 
     public async Task<long> HighestAsync(string entity) =>
-        (await System.Groups.All[0].ReadAsync<EntityState>(new ReadEntity(entity))).Highest;
+        (await System.Group.ReadAsync<EntityState>(new ReadEntity(entity))).Highest;
 
     public async Task<StoredEvent[]> EventsAsync() =>
-        [.. (await System.Groups.All[0].ReadAsync<EventPage>(new ReadEvents(null, 0, long.MaxValue, 1 << 20))).Events];
+        [.. (await System.Group.ReadAsync<EventPage>(new ReadEvents(null, 0, long.MaxValue, 1 << 20))).Events];
 
     /// <summary>Stops the server, runs an action on its files, starts it again, and waits until it is the leader.</summary>
     public async Task RestartAsync(Action whileStopped)

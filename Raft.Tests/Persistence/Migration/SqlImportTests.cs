@@ -101,7 +101,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
         await AssertFailsAsync(
             $"one history: 'both' in {JournalOf(Main)} and {JournalOf(Sharding)}.",
             () => JournalImport.RunAsync(system, [Sources[0], sharing]));
-        Assert.Equal(0, (await _server.System.Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics())).Changes);
+        Assert.Equal(0, (await _server.System.Group.ReadAsync<EntityStatistics>(new ReadStatistics())).Changes);
 
         var report = await JournalImport.RunAsync(system, [Sources[0].Where(static entity => entity != "both"), sharing]);
 

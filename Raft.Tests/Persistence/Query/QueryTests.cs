@@ -29,7 +29,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _before = await group[0].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics());
+        _before = await group[0].Group.ReadAsync<EntityStatistics>(new ReadStatistics());
         _entity = await _application.StartAsync(_id);
     }
 
@@ -218,7 +218,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
         var completedQueryReads = Count(static query => query is ReadEntities);
         await ExpectAsync(Open(queries.EventsByPersistenceId(_id, 0, All)), 1, 1);
         Open(queries.EventsByTag(quiet, Offset.NoOffset()));
-        var written = await group[0].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics());
+        var written = await group[0].Group.ReadAsync<EntityStatistics>(new ReadStatistics());
         var busy = Open(queries.EventsByTag(Tag, Offset.Sequence(written.LastPosition)));
 
         for (var number = 601; number <= 620; number++)

@@ -1,4 +1,3 @@
-using Raft.TestKit;
 using Raft.TestKit.Groups;
 using Raft.Tests.Tables.Transactions;
 
@@ -62,22 +61,6 @@ public sealed class WatchedTableTests
     [Fact]
     public async Task Watcher_whose_constructor_would_change_a_value_fails() =>
         Assert.Contains("changes the stored 'Capped.Amount'", await FailAsync(Watch<int, Capped>(release: null)));
-
-    [Fact]
-    public async Task Watch_of_a_slot_converts_the_rows_of_an_old_leader()
-    {
-        Func<TypedStateMachine> release = static () => new Prices<Noted>();
-        var group = new RaftTestPartitionedGroup(1, 1, () => release());
-        group.Apply("shop", Scripts.Command<Prices<Noted>>(static (old, _) => $"{old.Data[1] = new(6)}"));
-        var query = new ReadScript(Scripts.Command<object>(static (_, _) => null).Number);
-        var (_, revision) = await group.Client("shop").ReadWithRevisionAsync(query);
-        group.Apply("shop", Scripts.Command<Prices<Noted>>(static (old, _) => $"{old.Data[1] = new(7)}"));
-
-        release = static () => new Migrated();
-        await using var watch = group.Client("shop").WatchAsync<int, Cents>("State", revision).GetAsyncEnumerator();
-
-        Assert.Equal(new Cents(700), await NextAsync(watch));
-    }
 
     private static async Task<TRow?> NextAsync<TKey, TRow>(IAsyncEnumerator<Change<TKey, TRow>> watch)
     {

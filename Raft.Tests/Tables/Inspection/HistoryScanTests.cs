@@ -15,7 +15,7 @@ public sealed class HistoryScanTests
     [Fact]
     public void Change_names_the_members_that_differ_from_the_previous_value()
     {
-        var before = new ChangeView(1, null, default, "Order", false, new("""{"Total":5,"Status":0,"Note":"a"}"""));
+        var before = new ChangeView(1, default, "Order", false, new("""{"Total":5,"Status":0,"Note":"a"}"""));
         var after = before with { Value = new("""{"Total":5,"Status":1}""") };
 
         Assert.Equal(["Status: 0 -> 1", "Note: \"a\" -> null"], after.CompareWith(before).Changed!);
@@ -30,12 +30,12 @@ public sealed class HistoryScanTests
         log.Append([
             Write(1, default), LogBuilder.Entry(2, 1), Write(3, TransactionId.OfEntry(2)), Write(4, new(1, 3)),
             Write(5, new(1, 4)), Write(6, new(1, 3)), Write(7, new(1, 6)), Write(8, new(1, 6))]);
-        var scan = new HistoryScan(log.View, new("g", 7, new(1, 6)), [new(null, default, Key)], 0, new PageBuilder(10, 10_000));
+        var scan = new HistoryScan(log.View, new("g", 7, new(1, 6)), Key, new PageBuilder(10, 10_000));
 
         var page = DataFormat.Read<DataPage<ChangeView>>(scan.Run(LogBuilder.AllOf(log.View)[..(int)scan.LastIndex]));
 
         Assert.Equal([("6", 6L), ("3", 3L)], page.Items.Select(static one => (one.Value!.Text, one.At.ToUnixTimeSeconds())));
-        Assert.Equal(2, Assert.Single(page.Reach).Index);
+        Assert.Equal(2, page.Reach!.Index);
         Assert.Null(page.Next);
     }
 

@@ -22,15 +22,13 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
 
     private readonly Channel<OutboxMessage<Letter>> _delivered = Channel.CreateUnbounded<OutboxMessage<Letter>>();
 
-    [Theory]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Stuck_message_delays_only_its_key_shows_in_health_and_can_be_dropped(bool isPartitioned)
+    public async Task Stuck_message_delays_only_its_key_shows_in_health_and_can_be_dropped()
     {
-        await using var app = await StartAsync("stuck-after = 1ms", isPartitioned, raft => raft.AddOutboxHandler<Letter>(
+        await using var app = await StartAsync("stuck-after = 1ms", raft => raft.AddOutboxHandler<Letter>(
             (message, _) => message.Body.Text == "bad" ? throw new IOException("no such address") : Accept(message)));
-        var group = ClientOf(app, isPartitioned);
+        var group = ClientOf(app);
         await group.ApplyAsync(new Post("bad", Key: "ann"), Timeout);
         await group.ApplyAsync(new Post("behind", Key: "ann"), Timeout);
         await group.ApplyAsync(new Post("beside", Key: "bob"), Timeout);
@@ -51,19 +49,17 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
         await app.StopAsync();
     }
 
-    [Theory]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Client_drops_a_stuck_message_once(bool isPartitioned)
+    public async Task Client_drops_a_stuck_message_once()
     {
         var stuck = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var app = await StartAsync(string.Empty, isPartitioned, raft => raft.AddOutboxHandler<Letter>((message, _) =>
+        await using var app = await StartAsync(string.Empty, raft => raft.AddOutboxHandler<Letter>((message, _) =>
         {
             stuck.TrySetResult(message.Id);
             return message.Body.Text == "bad" ? throw new IOException("no such address") : Accept(message);
         }));
-        var group = ClientOf(app, isPartitioned);
+        var group = ClientOf(app);
         await group.ApplyAsync(new Post("bad", Key: "ann"), Timeout);
         await group.ApplyAsync(new Post("behind", Key: "ann"), Timeout);
         var id = await stuck.Task.WaitAsync(Timeout);
@@ -80,9 +76,9 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     public async Task Full_outbox_refuses_only_commands_that_send_and_drains_through_a_handler_that_needs_the_group()
     {
         var isOpen = new TaskCompletionSource<IRaftGroup>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var app = await StartAsync("max-bytes = 500b", isPartitioned: false, raft => raft.AddOutboxHandler<Letter>(
+        await using var app = await StartAsync("max-bytes = 500b", raft => raft.AddOutboxHandler<Letter>(
             async (message, token) => await (await isOpen.Task).ApplyAsync(new Ring(message.Body.Text), Timeout, token)));
-        var group = ClientOf(app, isPartitioned: false);
+        var group = ClientOf(app);
         await group.ApplyAsync(new Post("a"), Timeout);
         await group.ApplyAsync(new Post("b"), Timeout);
         await group.ApplyAsync(new Forget("so that the leader knows of both"), Timeout);
@@ -101,10 +97,10 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Handler_that_hangs_or_blocks_is_cancelled_and_retried()
     {
-        await using var app = await StartAsync("timeout = 200ms", isPartitioned: false, raft => raft.AddOutboxHandler<Letter>(
+        await using var app = await StartAsync("timeout = 200ms", raft => raft.AddOutboxHandler<Letter>(
             (message, token) => message.Attempt == 1 && token.WaitHandle.WaitOne() ? Task.FromCanceled(token) : Accept(message)));
 
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+        await ClientOf(app).ApplyAsync(new Post("a"), Timeout);
 
         Assert.True((await NextAsync()).Attempt > 1);
         await app.StopAsync();
@@ -113,9 +109,9 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Message_without_a_handler_is_kept_and_reported()
     {
-        await using var app = await StartAsync("stuck-after = 1ms", isPartitioned: false, static _ => { });
+        await using var app = await StartAsync("stuck-after = 1ms", static _ => { });
 
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+        await ClientOf(app).ApplyAsync(new Post("a"), Timeout);
 
         await AwaitHealthAsync(app, "add one with AddOutboxHandler");
         await app.StopAsync();
@@ -125,8 +121,8 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     public async Task Actor_confirms_a_message_only_with_success()
     {
         await using var app = await StartAsync(
-            string.Empty, isPartitioned: false, static raft => raft.AddOutboxActor<Letter, HostedOutboxTests>());
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+            string.Empty, static raft => raft.AddOutboxActor<Letter, HostedOutboxTests>());
+        await ClientOf(app).ApplyAsync(new Post("a"), Timeout);
 
         object[] responses = [new Status.Failure(new IOException()), "thanks", new Status.Success(null)];
         foreach (var (index, response) in responses.Index())
@@ -135,7 +131,7 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
             LastSender.Tell(response);
         }
 
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("b"), Timeout);
+        await ClientOf(app).ApplyAsync(new Post("b"), Timeout);
         Assert.Equal("b", (await ExpectMsgAsync<OutboxMessage<Letter>>(Timeout)).Body.Text);
         LastSender.Tell(new Status.Success(null));
         await app.StopAsync();
@@ -145,7 +141,7 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     public async Task Timed_command_that_never_takes_effect_shows_in_health_until_it_is_gone()
     {
         await using var app = await StartAsync(
-            string.Empty, isPartitioned: false, static raft => raft.AddGroup<Snooze>("snooze", typeof(Ring)));
+            string.Empty, static raft => raft.AddGroup<Snooze>("snooze", typeof(Ring)));
         var group = app.Services.GetRequiredKeyedService<RaftClient>("snooze");
 
         await group.ApplyAsync("start", Timeout);
@@ -194,11 +190,11 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     public async Task Full_outbox_drains_through_a_handler_whose_command_sends_the_same_type()
     {
         var isFull = new TaskCompletionSource<IRaftGroup>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var app = await StartAsync("max-bytes = 250b", isPartitioned: false, raft => raft.AddOutboxHandler<Letter>(
+        await using var app = await StartAsync("max-bytes = 250b", raft => raft.AddOutboxHandler<Letter>(
             async (message, token) => await (message.Body.Text == "receipt"
                 ? Accept(message)
                 : (await isFull.Task).ApplyAsync(new Post("receipt"), Timeout, token))));
-        var group = ClientOf(app, isPartitioned: false);
+        var group = ClientOf(app);
         await group.ApplyAsync(new Post("payment"), Timeout);
         await Assert.ThrowsAsync<RaftRequestException>(() => group.ApplyAsync(new Post("refused"), Timeout));
 
@@ -213,11 +209,11 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     public async Task Exception_that_is_not_worth_a_retry_parks_its_message()
     {
         var options = new OutboxHandlerOptions { ShouldRetry = static failure => failure is not FormatException };
-        await using var app = await StartAsync(string.Empty, isPartitioned: false, raft => raft.AddOutboxHandler<Letter>(
+        await using var app = await StartAsync(string.Empty, raft => raft.AddOutboxHandler<Letter>(
             static (message, _) => throw (message.Attempt < 3 ? new IOException() : new FormatException($"{message.Attempt}")),
             options));
 
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+        await ClientOf(app).ApplyAsync(new Post("a"), Timeout);
 
         await AwaitHealthAsync(app, "(FormatException: 3)");
         await app.StopAsync();
@@ -228,10 +224,10 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     public async Task Handler_is_not_called_once_the_application_is_stopping()
     {
         await using var app = await StartAsync(
-            string.Empty, isPartitioned: false, raft => raft.AddOutboxHandler<Letter>((message, _) => Accept(message)));
+            string.Empty, raft => raft.AddOutboxHandler<Letter>((message, _) => Accept(message)));
         app.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
 
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
+        await ClientOf(app).ApplyAsync(new Post("a"), Timeout);
         await app.StopAsync();
 
         Assert.False(_delivered.Reader.TryRead(out _));
@@ -243,7 +239,7 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
     {
         var spans = new System.Collections.Concurrent.ConcurrentQueue<Activity>();
         await using var app = await StartAsync(
-            string.Empty, isPartitioned: false, raft => raft.AddOutboxHandler<Letter>((message, _) => Accept(message)));
+            string.Empty, raft => raft.AddOutboxHandler<Letter>((message, _) => Accept(message)));
         using var request = new Activity("order") { ActivityTraceFlags = ActivityTraceFlags.Recorded }.Start();
         using var listener = new ActivityListener
         {
@@ -255,8 +251,8 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
         };
         ActivitySource.AddActivityListener(listener);
 
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Post("a"), Timeout);
-        await ClientOf(app, isPartitioned: false).ApplyAsync(new Remind("now", TimeSpan.Zero), Timeout);
+        await ClientOf(app).ApplyAsync(new Post("a"), Timeout);
+        await ClientOf(app).ApplyAsync(new Remind("now", TimeSpan.Zero), Timeout);
 
         await AwaitAssertAsync(
             () =>
@@ -271,18 +267,16 @@ public sealed class HostedOutboxTests : Akka.TestKit.Xunit2.TestKit
             spans, span => span.DisplayName == name && span.Tags.First().Value!.EndsWith(type, StringComparison.Ordinal));
     }
 
-    private static RaftClient ClientOf(WebApplication app, bool isPartitioned) => isPartitioned
-        ? app.Services.GetRequiredService<Raft.Partitions.PartitionClient>().For("key")
-        : app.Services.GetRequiredService<RaftClient>();
+    private static RaftClient ClientOf(WebApplication app) => app.Services.GetRequiredService<RaftClient>();
 
-    private async Task<WebApplication> StartAsync(string settings, bool isPartitioned, Action<RaftBuilder> addHandler)
+    private async Task<WebApplication> StartAsync(string settings, Action<RaftBuilder> addHandler)
     {
         var builder = WebApplication.CreateBuilder(["--environment=Development", "--urls=http://127.0.0.1:0"]);
         builder.Logging.ClearProviders();
         builder.Services.AddRaft(addHandler).AddRaft(raft =>
         {
             raft.UseTemporaryServer().AddHocon($"raft.outbox {{ {settings} }}");
-            _ = isPartitioned ? raft.AddPartitionedGroup<Planner>("mail-box", 2) : raft.AddGroup<Planner>("mail-box");
+            raft.AddGroup<Planner>("mail-box");
         });
         builder.Services.AddAkka(
             "app", akka => akka.WithActors((_, registry) => registry.Register<HostedOutboxTests>(TestActor)));

@@ -158,7 +158,7 @@ public sealed class OutboxRelayTests
 
         Assert.InRange(office.Supervise(seconds: 60), 2, maxDeaths);
 
-        var parked = office.Rows.Outbox.OldestParked!.FormatId(slot: 0);
+        var parked = office.Rows.Outbox.OldestParked!.FormatId();
         Assert.Contains(office.Group.Log, entry => $"{entry.Message}".Contains(parked, StringComparison.Ordinal));
         Assert.Contains("may crash its process", office.Problem);
         Assert.Equal(count, office.Rows.Outbox.Count);

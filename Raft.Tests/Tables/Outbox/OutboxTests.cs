@@ -129,20 +129,24 @@ public sealed class OutboxTests
         Assert.Contains("'Ring.Name' is null", Assert.IsType<CommandFailed>(failure).Reason, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Messages_of_different_slots_have_different_IDs()
+    [Theory]
+    [InlineData("shop")]
+    [InlineData("mail-box")]
+    [InlineData("orders-3-of-8")]
+    [InlineData("7")]
+    public void ID_is_parsed_whatever_the_name_of_its_group(string group)
     {
-        var group = new RaftTestPartitionedGroup(3, 2, static () => new Planner());
-        string[] keys = ["ann", "bob", "cleo", "dan", "eve", "finn"];
-        Array.ForEach(keys, key => group.Apply(key, new Post(key)));
-        group.Merge(from: 1, into: 2);
-        Array.ForEach(keys, key => group.Apply(key, new Post(key.ToUpperInvariant())));
+        var id = new OutboxId(Number: 42, Position: 1, Timestamp: 1_700_000_000_000);
 
-        var deliveries = group.GetDelivered<Letter>();
-
-        Assert.Equal(12, deliveries.DistinctBy(static message => message.Body).Count());
-        Assert.Equal(12, deliveries.DistinctBy(static message => message.Id).Count());
+        Assert.Equal($"{group}-1700000000000-42-1", id.Format(group));
+        Assert.Equal(id, OutboxId.Parse(id.Format(group)));
     }
+
+    [Theory]
+    [InlineData("42-1")]
+    [InlineData("1700000000000-42-1")]
+    [InlineData("mail-box-42-1")]
+    public void Incomplete_ID_is_not_parsed(string text) => Assert.Null(OutboxId.Parse(text));
 
     private sealed record SendMany(int Count, bool HasOtherType) : IRaftCommand;
 

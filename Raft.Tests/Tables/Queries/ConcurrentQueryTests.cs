@@ -33,12 +33,10 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
         await _app.DisposeAsync();
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Query_sees_one_state_while_commands_and_other_queries_go_on(bool isPartitioned)
+    [Fact]
+    public async Task Query_sees_one_state_while_commands_and_other_queries_go_on()
     {
-        await StartAsync(isPartitioned);
+        await StartAsync();
         var random = new Random(1);
         var model = new SortedDictionary<int, int>(Enumerable.Range(0, Rows).ToDictionary(static key => key));
         var paused = new List<(string Expected, Task<string?> Actual)>();
@@ -69,7 +67,7 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
     [Fact]
     public async Task Flood_of_long_queries_leaves_short_ones_of_the_same_type_served()
     {
-        await StartAsync(isPartitioned: false);
+        await StartAsync();
         var flood = Enumerable.Range(0, 40).Select(_ => ReadAsync(numbers =>
         {
             var sum = numbers.Data.Values.Sum();
@@ -86,12 +84,11 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(true, false)]
-    [InlineData(true, true)]
-    public async Task Endless_query_ends_at_its_deadline_or_when_it_is_cancelled(bool isCancelled, bool isPartitioned)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Endless_query_ends_at_its_deadline_or_when_it_is_cancelled(bool isCancelled)
     {
-        await StartAsync(isPartitioned);
+        await StartAsync();
         using var caller = new CancellationTokenSource();
         var read = await RepeatUntilBegunAsync(
             timeout => _group.ReadAsync(ToQuery(ReadForever), timeout: timeout, cancellationToken: caller.Token),
@@ -117,7 +114,7 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
     [Fact]
     public async Task Hanging_queries_take_a_limited_number_of_threads_and_show_in_health()
     {
-        await StartAsync(isPartitioned: false);
+        await StartAsync();
         var hang = ToQuery(_ => Pause());
         var reads = await RepeatUntilBegunAsync(
             timeout => Task.WhenAll(Enumerable.Range(0, 30).Select(_ => _group.ReadAsync(hang, timeout: timeout))), ShortTimeout);
@@ -136,7 +133,7 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
     public async Task Slow_query_is_logged_with_its_type_and_its_rows()
     {
         using var log = new AwaitedLog("ran the slow query", Timeout);
-        await StartAsync(isPartitioned: false);
+        await StartAsync();
         _app.Services.GetRequiredService<ILoggerFactory>().AddProvider(log);
 
         await ReadAsync(static numbers =>
@@ -210,20 +207,14 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
             $"{entry.Description}".Contains("ReadScript", StringComparison.Ordinal);
     }
 
-    private async Task StartAsync(bool isPartitioned)
+    private async Task StartAsync()
     {
         var builder = WebApplication.CreateBuilder(["--environment=Development", "--urls=http://127.0.0.1:0"]);
         builder.Logging.ClearProviders();
-        builder.Services.AddRaft(raft =>
-        {
-            raft.UseTemporaryServer();
-            _ = isPartitioned ? raft.AddPartitionedGroup<Numbers>("numbers", 2) : raft.AddGroup<Numbers>("numbers");
-        });
+        builder.Services.AddRaft(static raft => raft.UseTemporaryServer().AddGroup<Numbers>("numbers"));
         _app = builder.Build();
         await _app.StartAsync();
-        _group = isPartitioned
-            ? _app.Services.GetRequiredService<Raft.Partitions.PartitionClient>().For("key")
-            : _app.Services.GetRequiredService<RaftClient>();
+        _group = _app.Services.GetRequiredService<RaftClient>();
         foreach (var keys in Enumerable.Range(0, Rows).Chunk(1000))
         {
             await ApplyAsync(data => Array.ForEach(keys, key => data[key] = key));

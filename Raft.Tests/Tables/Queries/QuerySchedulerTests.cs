@@ -67,7 +67,7 @@ public sealed class QuerySchedulerTests
         {
             var read = _read with { Timeout = TimeSpan.FromSeconds(10) };
             var request = new ClientQuery(read.Query, ActorRefs.Nobody, TimeSpan.FromSeconds(second), default) { Origin = read };
-            queue.Add(new PendingQuery(new(request, default, 0), slot: 0, read.Query, queue, new()) { IsLong = true });
+            queue.Add(new PendingQuery(new(request, default, 0), queue, new()) { IsLong = true });
         }
 
         Assert.Equal(expected, queue.TakeLong(TimeSpan.FromSeconds(now))!.Request.Since.Seconds);

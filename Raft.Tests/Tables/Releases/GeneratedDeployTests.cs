@@ -195,14 +195,14 @@ public sealed class GeneratedDeployTests
 
         private Evaluation Evaluate(EncodedPayload command, int maxBytes)
         {
-            var rows = _pending.GetRows(new TransactionTarget(Leader));
+            var rows = _pending.GetRows(Leader.Rows);
             return new CommandRun(Leader, new(new(1, ++_counter), command, rows, 0, 0, Leader.Level, Codec, maxBytes)).Evaluate();
         }
 
         private void Append(Evaluation outcome, ImmutableSortedDictionary<int, int> model)
         {
             var succeeded = Assert.IsType<SucceededEvaluation>(outcome);
-            _log.Enqueue((succeeded.ToRecord(new(1, _counter), default), model, _pending.Add(slot: 0, succeeded)));
+            _log.Enqueue((succeeded.ToRecord(new(1, _counter), default), model, _pending.Add(succeeded)));
             _latest = model;
         }
 

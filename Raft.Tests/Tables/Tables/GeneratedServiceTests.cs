@@ -68,14 +68,14 @@ public sealed class GeneratedServiceTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Followed_slot_shows_its_initial_rows_until_a_command_removes_them()
+    public async Task Followed_table_shows_its_initial_rows_until_a_command_removes_them()
     {
-        var group = new RaftTestPartitionedGroup(1, 1, static () => new Scripted<Table<int, string>>(new() { [1] = "initial" }));
-        await using var updates = group.Client("ann").FollowAsync<int, string>("State").GetAsyncEnumerator();
+        var group = new RaftTestGroup(1, static () => new Scripted<Table<int, string>>(new() { [1] = "initial" }));
+        await using var updates = group.Client().FollowAsync<int, string>("State").GetAsyncEnumerator();
         await updates.MoveNextAsync();
         var first = updates.Current;
 
-        group.Apply("ann", Scripts.Command<Scripted<Table<int, string>>>(static (notes, _) => $"{notes.Data.Remove(1)}"));
+        group.Apply(Scripts.Command<Scripted<Table<int, string>>>(static (notes, _) => $"{notes.Data.Remove(1)}"));
         await updates.MoveNextAsync();
 
         Assert.Equal("initial", first.Rows[1]);

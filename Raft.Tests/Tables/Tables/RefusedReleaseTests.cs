@@ -1,7 +1,3 @@
-using Raft.Partitions;
-using Raft.Partitions.Planning;
-using Raft.TestKit;
-using Raft.Tests.Actors.Client;
 using Raft.Tests.Tables.Transactions;
 
 namespace Raft.Tests.Tables.Tables;
@@ -10,20 +6,17 @@ namespace Raft.Tests.Tables.Tables;
 public sealed class RefusedReleaseTests
 {
     [Fact]
-    public void Refused_release_writes_no_rows_to_an_empty_slot()
+    public void Refused_release_writes_no_rows_to_an_empty_table()
     {
-        Func<IStateMachine> release = static () => new Release<int>();
-        var group = new RaftTestPartitionedGroup(servers: 1, partitions: 1, () => release());
-        group.Apply("used", Store(5));
+        var group = new ScriptedGroup(1, static () => new Scripted<UsedAndEmpty<int>>());
+        group.Do<Scripted<UsedAndEmpty<int>>>(static release => release.Data.Used[0] = new Row<int>(5));
 
-        release = static () => new Release<string>();
-        Restart(group, "n1");
-        var refused = Assert.Throws<RaftRequestException>(() => group.Apply("empty", Store("B5")));
+        group.Deploy(static () => new Scripted<UsedAndEmpty<string>>());
+        var refused = Assert.IsAssignableFrom<RaftFailure>(group.Ask(new Apply(StoreInEmpty("B5"))));
 
         Assert.Contains("is stored as int", refused.Message, StringComparison.Ordinal);
-        release = static () => new Release<int>();
-        Restart(group, "n1");
-        Assert.Equal("6", group.Apply("empty", Store(6)));
+        group.Deploy(static () => new Scripted<UsedAndEmpty<int>>());
+        Assert.Equal("6", Assert.IsType<Applied>(group.Ask(new Apply(StoreInEmpty(6)))).Result);
     }
 
     [Theory]
@@ -62,33 +55,6 @@ public sealed class RefusedReleaseTests
 
         Assert.Same(rolledBack, group.Leader);
         Assert.IsType<Applied>(group.Ask(new Apply(Store(6))));
-    }
-
-    [Theory]
-    [InlineData(false, "")]
-    [InlineData(true, "2 to n1")]
-    public void Refused_release_also_loses_the_partitions_that_it_can_read(bool isRefused, string transfers)
-    {
-        Server[] servers = [new(new("n1"), "akka.tcp://raft@n1:1"), new(new("n2"), "akka.tcp://raft@n2:1")];
-        var first = new Partition(1) { Replicas = ["n1", "n2"], Wanted = ["n1", "n2"] };
-        var map = new PartitionMap
-        {
-            Servers = [.. servers.Select(static server => new PartitionServer(server.Id.Value, server.Address))],
-            Partitions = [first, first with { Id = 2 }],
-            Owners = [1, 2],
-        };
-        var survey = new Survey(TimeSpan.Zero);
-        survey.Record(Partition.MapId, Statuses.Of("n1", RaftRole.Leader, 2, servers));
-        survey.Record(Partition.MapId, Statuses.Of("n2", RaftRole.Follower, 2, servers));
-        survey.Record(1, Statuses.Of("n1", RaftRole.Leader, 2, servers));
-        survey.Record(1, Statuses.Of("n2", RaftRole.Follower, 2, servers) with { IsReleaseRefused = isRefused });
-        survey.Record(2, Statuses.Of("n1", RaftRole.Follower, 3, servers));
-        survey.Record(2, Statuses.Of("n2", RaftRole.Leader, 3, servers));
-        survey.EndRound(map, TimeSpan.FromSeconds(1));
-
-        var plan = LeaderPlan.Of(map, survey, minLeadership: TimeSpan.FromMinutes(1));
-
-        Assert.Equal(transfers, string.Join(", ", plan.Select(static step => $"{step.Partition} to {step.To}")));
     }
 
     [Theory]
@@ -140,15 +106,15 @@ public sealed class RefusedReleaseTests
         return group;
     }
 
-    private static void Restart(RaftTestPartitionedGroup group, string server)
-    {
-        group.Kill(server);
-        group.Start(server);
-    }
-
     private static RunScript Store<T>(T value) => Scripts.Command<Scripted<Table<int, Row<T>>>>((release, _) =>
     {
         release.Data[0] = new Row<T>(value);
+        return $"{value}";
+    });
+
+    private static RunScript StoreInEmpty<T>(T value) => Scripts.Command<Scripted<UsedAndEmpty<T>>>((release, _) =>
+    {
+        release.Data.Empty[0] = new Row<T>(value);
         return $"{value}";
     });
 
@@ -157,6 +123,13 @@ public sealed class RefusedReleaseTests
     private sealed class Release<T> : Scripted<Table<int, Row<T>>>;
 
     private sealed record Reminder : IRaftCommand<int>;
+
+    private sealed class UsedAndEmpty<T>
+    {
+        public Table<int, Row<T>> Used { get; } = new();
+
+        public Table<int, Row<T>> Empty { get; } = new();
+    }
 
     private sealed class TwoTables<T>
     {

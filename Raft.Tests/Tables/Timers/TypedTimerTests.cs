@@ -129,25 +129,6 @@ public sealed class TypedTimerTests
         Assert.Single((IReadOnlyList<Rung>)Assert.IsType<ReadResult>(group.Ask(new Read(new GetRung()))).Result!);
     }
 
-    [Fact]
-    [Trait("Category", LongTest.Category)]
-    public void Timers_move_with_their_slots()
-    {
-        var group = new RaftTestPartitionedGroup(3, 1, static () => new Planner());
-        string[] keys = ["ann", "bob", "cleo", "dan", "eve", "finn"];
-        foreach (var key in keys)
-        {
-            var now = group.Apply(key, new Remind("delayed", 2 * Minute));
-            group.Apply(key, new Remind("at a time", Time: now + Minute));
-        }
-
-        group.Split(1);
-        Assert.All(keys, key => Assert.Empty(group.Read(key, new GetRung())));
-        group.Advance(3 * Minute);
-
-        Assert.All(keys, key => Assert.Equal(["at a time", "delayed"], group.Read(key, new GetRung()).Select(one => one.Name)));
-    }
-
     private sealed class AlarmClock : TypedStateMachine<Table<string, Rung>>
     {
         public AlarmClock(DateTimeKind kind)

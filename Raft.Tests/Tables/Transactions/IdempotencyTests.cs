@@ -70,19 +70,6 @@ public sealed class IdempotencyTests
     }
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
-    public async Task Keys_move_with_their_slots()
-    {
-        var group = new RaftTestPartitionedGroup(1, 1, static () => new Scripted<long>());
-        var clients = Enumerable.Range(0, 8).Select(number => group.Client($"customer {number}")).ToList();
-        var before = await Task.WhenAll(clients.Select(static client => client.ApplyAsync(Increment, "a")));
-
-        group.Split(group.Map.Owners[0]);
-
-        Assert.Equal(before, await Task.WhenAll(clients.Select(static client => client.ApplyAsync(Increment, "a"))));
-    }
-
-    [Fact]
     public void Later_release_recognizes_a_repeat_but_never_misreads_its_result()
     {
         var first = Run<Pay, Paid>([], new Pay(5, ["a", "b"], new() { ["x"] = 0, ["y"] = 1 }), new Paid(5));

@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
-using Raft.Partitions;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
 
@@ -22,8 +21,6 @@ public sealed class TypedStateMachineTests
         { static () => new Scripted<(int, List<int>)>(), "Item2 is a collection (List)" },
         { static () => new Scripted<Table<int[], int>>(), "cannot be a key" },
         { static () => new Scripted<Table<int, Agenda>>().Validate(), "Agenda.Rung" },
-        { static () => new RaftTestPartitionedGroup(1, 1, static () => new Scripted<Guid>(Guid.NewGuid())), "a random value" },
-        { static () => new RaftTestPartitionedGroup(1, 1, static () => new Tables.Depot()), "index 'by-label' of Parcels" },
         { static () => new WithoutInitialState(), "pass the initial state to the base constructor" },
     };
 
@@ -33,32 +30,16 @@ public sealed class TypedStateMachineTests
         Assert.Contains(message, Assert.ThrowsAny<Exception>(create).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void Query_sees_only_the_rows_of_its_slot_within_one_partition()
-    {
-        var slots = new RaftTestPartitionedGroup(1, 1, static () => new Planner());
-
-        slots.Apply("a", new Ring("a"));
-        slots.Apply("b", new Ring("b"));
-
-        Assert.Equal("a", Assert.Single(slots.Read("a", new GetRung())).Name);
-        Assert.Equal("b", Assert.Single(slots.Read("b", new GetRung())).Name);
-    }
-
-    [Fact]
     public async Task Command_without_a_handler_never_enters_the_log()
     {
         var group = new RaftTestGroup(3, static () => new Planner());
-        var slots = new RaftTestPartitionedGroup(1, 1, static () => new Planner());
         var (_, before) = await group.Client().ReadWithRevisionAsync(new GetRung());
 
         // These are a result's type, a query, a string and bytes, which the codec all knows.
         foreach (var command in new object[] { new Rung("a", 1, default), new GetRung(), "text", new byte[] { 0xE1 } })
         {
-            Action[] attempts = [() => group.Apply(command), () => slots.Apply("key", command)];
-            Assert.All(attempts, attempt => Assert.Contains(
-                "Planner has no handler",
-                Assert.IsType<InvalidRequest>(Assert.Throws<RaftRequestException>(attempt).Failure).Reason,
-                StringComparison.Ordinal));
+            var failure = Assert.Throws<RaftRequestException>(() => group.Apply(command)).Failure;
+            Assert.Contains("Planner has no handler", Assert.IsType<InvalidRequest>(failure).Reason, StringComparison.Ordinal);
         }
 
         Assert.Equal(before, (await group.Client().ReadWithRevisionAsync(new GetRung())).Revision);
@@ -82,20 +63,18 @@ public sealed class TypedStateMachineTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Constructor_gets_services_in_plain_and_partitioned_groups()
+    public async Task Constructor_gets_services()
     {
         var builder = new HostApplicationBuilder();
         builder.Services.AddSingleton(new Letter("hello")).AddRaft(static raft => raft
-            .UseTemporaryServer().AddGroup<Greeter>("plain").AddPartitionedGroup<Greeter>("sharded", partitions: 1));
+            .UseTemporaryServer().AddGroup<Greeter>("greeter"));
         using var host = builder.Build();
         await host.StartAsync();
         var timeout = TimeSpan.FromMinutes(1);
 
-        var plain = await host.Services.GetRequiredService<IRaftGroup>().ApplyAsync(new Greet(), timeout);
-        var sharded = await host.Services.GetRequiredService<PartitionClient>().For("a").ApplyAsync(new Greet(), timeout);
+        var greeting = await host.Services.GetRequiredService<IRaftGroup>().ApplyAsync(new Greet(), timeout);
 
-        Assert.Equal("hello"u8.ToArray(), plain);
-        Assert.Equal(plain, sharded);
+        Assert.Equal("hello"u8.ToArray(), greeting);
         await host.StopAsync();
     }
 

@@ -65,23 +65,6 @@ public sealed class TypedWatchTests
             (await Assert.ThrowsAsync<RaftRequestException>(() => TakeAsync(watch, 1))).Failure;
     }
 
-    [Fact]
-    public async Task Read_of_a_moved_slot_has_the_revision_from_which_its_watch_continues()
-    {
-        var group = new RaftTestPartitionedGroup(1, 1, static () => new Planner());
-        string[] keys = ["ann", "bob", "cleo", "dan", "eve", "finn"];
-        Array.ForEach(keys, key => group.Apply(key, new Announce(key, 1)));
-        group.Split(1);
-
-        foreach (var key in keys)
-        {
-            var (_, revision) = await group.Client(key).ReadWithRevisionAsync(new GetRung());
-            group.Apply(key, new Announce(key, 2));
-
-            Assert.Equal(2, (await TakeAsync(group.Client(key).WatchAsync<string, int>("Numbers", revision), 1))[0].Value);
-        }
-    }
-
     private static async Task<List<T>> TakeAsync<T>(IAsyncEnumerable<T> stream, int count)
     {
         var items = new List<T>();

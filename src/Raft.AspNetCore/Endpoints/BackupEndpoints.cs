@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.AspNetCore.Http.Features;
 using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Requests;
@@ -51,9 +50,6 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     private static RestoreOptions RestoreOptionsOf(RequestTarget target) => new()
     {
         Groups = target.Parameter("groups")?.Split(',') ?? [],
-        Partition = target.Parameter("partition") is not { } text ? null
-            : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id
-            : throw Refused("the parameter 'partition' must name a partition, such as 7"),
         SourceGroup = target.Parameter("from"),
         IsDryRun = target.Parameter("dry-run") is not null,
     };
@@ -88,7 +84,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {
-        var options = RestoreOptionsOf(Allow(context, "groups", "from", "partition", "dry-run"));
+        var options = RestoreOptionsOf(Allow(context, "groups", "from", "dry-run"));
         context.Features.Get<RequestMemory>()?.Reserve(settings.ReadAheadBytes);
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {

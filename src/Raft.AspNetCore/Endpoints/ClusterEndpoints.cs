@@ -31,11 +31,7 @@ internal static class ClusterEndpoints
         routes.MapGet("/cluster", context => ShowAsync(context, resolve()));
         routes.MapGet("/groups", context => JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
-            Groups = resolve().Select(static server => new
-            {
-                Name = server.Settings.Group,
-                IsPartitioned = server.Settings.Kind != GroupKind.Ordinary,
-            }),
+            Groups = resolve().Select(static server => new { Name = server.Settings.Group }),
         }));
     }
 
@@ -44,12 +40,8 @@ internal static class ClusterEndpoints
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
         target.AllowOnly("group");
         var only = target.Parameter("group");
-        var surveys = await Task.WhenAll(servers.Select(server =>
-            ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, context.RequestAborted)));
-        var groups = surveys.SelectMany(survey =>
-            survey.Groups.Where(group => only is null || group.Name == only || survey.Groups[0].Name == only));
-        var cluster = new ClusterHealth([.. groups]);
-        if (cluster.Groups.IsEmpty)
+        var selected = servers.Where(server => only is null || server.Settings.Group == only).ToList();
+        if (selected.Count == 0)
         {
             var reason = only is null
                 ? "this process is only a client; ask a process that runs a server"
@@ -57,9 +49,10 @@ internal static class ClusterEndpoints
             throw new RequestRefusedException(StatusCodes.Status404NotFound, reason);
         }
 
-        var local = servers.Where(server => only is null || server.Settings.Group == only)
-            .Select(static server => new ServerHealth(server.System, server.Settings.Group))
-            .ToList();
+        var surveys = await Task.WhenAll(selected.Select(server =>
+            ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, context.RequestAborted)));
+        var cluster = new ClusterHealth([.. surveys.SelectMany(static survey => survey.Groups)]);
+        var local = selected.ConvertAll(static server => new ServerHealth(server.System, server.Settings.Group));
         var checks = cluster.State == ClusterHealth.Healthy ? AllLocalChecks : ChecksWithoutNode;
         var failedCheck = await FindFailedCheckAsync(local, checks, cluster.Verdict, context.RequestAborted);
         cluster = cluster with { FailedCheck = failedCheck };

@@ -16,12 +16,6 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
     private static readonly TimeSpan HistoryTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(3);
 
-    /// <summary>Whether the group is a partition, whose membership an operator cannot change.</summary>
-    public bool IsPartition { get; init; }
-
-    /// <summary>The status of another server's replica, shown without history if this server has no replica.</summary>
-    public RaftStatus? Remote { get; init; }
-
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DashboardEndpoints> resolve) =>
         routes.MapGet("/dashboard", context => resolve(context).ShowAsync(context));
 
@@ -66,9 +60,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
         GroupHistory groupHistory;
         try
         {
-            groupHistory = Remote is null
-                ? await history.Ask<GroupHistory>(GetHistory.Instance, HistoryTimeout, context.RequestAborted)
-                : GroupHistory.Empty with { Own = Remote, Leader = Remote.Role == RaftRole.Leader ? Remote : null };
+            groupHistory = await history.Ask<GroupHistory>(GetHistory.Instance, HistoryTimeout, context.RequestAborted);
         }
         catch (AskTimeoutException)
         {
@@ -80,16 +72,13 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
         var own = groupHistory.Own;
         var leader = groupHistory.Leader;
         var latest = leader ?? own;
-        var disk = Remote is not null ? null : health.GetDiskSpace();
+        var disk = health.GetDiskSpace();
         context.Response.Headers.CacheControl = "no-store";
         await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
             Now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             latest?.Group,
             Groups = process.GroupsIfSeveral,
-            IsPartitioned = latest is not null && process.IsPartitioned(latest.Group),
-            IsPartition,
-            IsForwarded = Remote is not null,
             Server = own?.ServerId.Value,
             own?.NotServing,
             own?.ReleaseConflict,
@@ -98,7 +87,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             Integrity = IntegrityOf(own, leader) is { } integrity ? VerifyEndpoints.Show(integrity) : null,
 
             // An empty log means that the server is waiting to be added, not that it was removed.
-            WasRemoved = Remote is null && own is { LastLogIndex: > 0 } && !health.IsMember(own),
+            WasRemoved = own is { LastLogIndex: > 0 } && !health.IsMember(own),
             Leader = leader?.ServerId.Value,
             latest?.Term,
             latest?.CommitIndex,

@@ -2,9 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Partitions;
 using Raft.Tables.Formats;
-using Raft.Tables.Inspection;
 
 namespace Raft.AspNetCore.Endpoints;
 
@@ -33,8 +31,7 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
     public static RequestRefusedException Invalid(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
     // The length shows that the cursor was copied whole.
-    public static string? Format(DataCursor? cursor) =>
-        cursor is null ? null : $"{cursor.Slot}.{Base64Url.EncodeToString(cursor.After)}.{cursor.After?.Length ?? 0}";
+    public static string? Format(byte[]? cursor) => cursor is null ? null : $"{Base64Url.EncodeToString(cursor)}.{cursor.Length}";
 
     public async Task RespondAsync(Func<DataRequest, Task<object>> run, params string[] parameters)
     {
@@ -61,14 +58,10 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
 
     public DataQuery ToQuery(DataSubject subject)
     {
-        var slot = GetNumber("slot", 0, Slots.Count - 1);
         var text = GetText("cursor") ?? (string?)context.Request.Headers[DataQuery.CursorHeader];
-        var cursor = text is not null ? ParseCursor(text, slot) : null;
         var query = new DataQuery(subject)
         {
-            FirstSlot = cursor?.Slot ?? slot ?? 0,
-            LastSlot = slot ?? Slots.Count - 1,
-            After = cursor?.After,
+            After = text is not null ? ParseCursor(text) : null,
             Table = GetText("table"),
             Id = GetText("id") ?? GetText("key"),
             IsParked = HasFlag("parked"),
@@ -82,11 +75,10 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
     private static int? ParseNumber(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private DataCursor ParseCursor(string text, int? onlySlot) =>
-        text.Split('.') is [var slotText, var after, var lengthText]
-        && ParseNumber(slotText) is { } slot && slot < OnlyGroup.SlotCount && slot == (onlySlot ?? slot)
+    private static byte[] ParseCursor(string text) =>
+        text.Split('.') is [{ Length: > 0 } after, var lengthText]
         && Base64Url.IsValid(after, out var length) && length == ParseNumber(lengthText)
-            ? new DataCursor(slot, length == 0 ? null : Base64Url.DecodeFromChars(after))
+            ? Base64Url.DecodeFromChars(after)
             : throw Invalid($"'{RequestTarget.Truncate(text)}' is not a cursor of this list; copy it from the previous page");
 
     private int? GetNumber(string name, int min, int max) => GetText(name) switch

@@ -36,7 +36,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
 
     private void MapAt(IEndpointRouteBuilder routes, string path, string filter, Func<HttpContext, DataRequest> resolve)
     {
-        string[] listing = ["id", "parked", "type", filter, "slot", "limit", "cursor"];
+        string[] listing = ["id", "parked", "type", filter, "limit", "cursor"];
         string[] changing = [.. listing, "all", "dry-run"];
         routes.MapGet(path, context => resolve(context).RespondAsync(ListAsync, listing));
         routes.MapPost($"{path}/retry", context => resolve(context).RespondAsync(RetryAsync, changing));
@@ -84,7 +84,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
     {
         var group = request.OnlyGroup;
 
-        // Before the change, whose outcome a failure of this read would hide. A pause must not wait for all partitions.
+        // Before the change, whose outcome a failure of this read would hide. Only a resume needs it.
         var before = isPaused ? null : await SummarizeAsync(group, request);
         var logger = LoggerOf(request);
         LogPause(logger, isPaused ? "pause" : "resume", subject, group.Name);
@@ -134,12 +134,11 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
     private async Task<(DataGroup, DataPage<EffectView>)> FindOneAsync(DataRequest request, DataQuery query)
     {
         OutboxId? id = IsOutbox ? OutboxId.Require(query.Id!) : null;
-        query = id is { Slot: var slot } ? query with { FirstSlot = slot, LastSlot = slot } : query;
         var found = new List<(DataGroup Group, EffectView Effect)>();
         foreach (var candidate in IsOutbox ? request.Groups : [request.OnlyGroup])
         {
-            var effects = await candidate.FindAsync(query, request.Aborted);
-            found.AddRange(effects.Select(effect => (candidate, effect)));
+            var page = await candidate.ReadAsync<EffectView>(query, request.Aborted);
+            found.AddRange(page.Items.Select(effect => (candidate, effect)));
         }
 
         // A copy keeps the IDs of its original, which may have delivered the message meanwhile.
@@ -149,13 +148,12 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         }
 
         var name = RequestTarget.Truncate(query.Id!);
-        var choices = found.Take(10).Select(one => IsOutbox ? $"--group {one.Group.Name}" : $"--slot {one.Effect.Slot}");
+        var choices = found.Take(10).Select(static one => $"--group {one.Group.Name}");
         throw found.Count == 0
             ? new RequestRefusedException(
                 StatusCodes.Status404NotFound,
                 $"'{name}' is not pending; it may have {(IsOutbox ? "been delivered" : "fired")} or been dropped meanwhile")
             : new RequestRefusedException(
-                StatusCodes.Status409Conflict,
-                $"'{name}' is in {(IsOutbox ? "a copy of its group" : "several slots")}; add {string.Join(" or ", choices)}");
+                StatusCodes.Status409Conflict, $"'{name}' is in a copy of its group; add {string.Join(" or ", choices)}");
     }
 }

@@ -9,7 +9,6 @@ namespace Raft.AspNetCore.Endpoints;
 /// <summary>The endpoints common to all groups, regardless of their state machine.</summary>
 internal sealed class GroupEndpoints
 {
-    private readonly RaftGateway _gateway;
     private readonly MemberEndpoints _members;
     private readonly SnapshotEndpoints _snapshots;
     private readonly EntryEndpoints _entries;
@@ -18,21 +17,15 @@ internal sealed class GroupEndpoints
     private readonly DashboardEndpoints _dashboard;
 
     public GroupEndpoints(
-        ActorSystem system,
-        RaftGateway gateway,
-        IActorRef history,
-        EndpointSettings settings,
-        HostProcessInfo process,
-        string? partitionOf = null)
+        ActorSystem system, RaftGateway gateway, IActorRef history, EndpointSettings settings, HostProcessInfo process)
     {
-        var health = new ServerHealth(system, gateway.Group, partitionOf);
-        _gateway = gateway;
-        _members = new(gateway, system, settings) { PartitionOf = partitionOf };
+        var health = new ServerHealth(system, gateway.Group);
+        _members = new(gateway, system, settings);
         _snapshots = new(gateway, settings);
         _entries = new(gateway, settings);
         _verify = new(gateway);
         _status = new(gateway, health, settings, process);
-        _dashboard = new(history, health, process) { IsPartition = partitionOf is not null, Remote = gateway.Remote?.Status };
+        _dashboard = new(history, health, process);
     }
 
     /// <summary>Maps the endpoints, each with its required role.</summary>
@@ -46,15 +39,8 @@ internal sealed class GroupEndpoints
         MemberEndpoints.Map(readable, context => resolve(context)._members);
         EntryEndpoints.Map(readable, context => resolve(context)._entries);
         VerifyEndpoints.Map(readable, context => resolve(context)._verify);
-        StatusEndpoints.Map(readable, context => resolve(context).LocalStatus());
+        StatusEndpoints.Map(readable, context => resolve(context)._status);
         DashboardEndpoints.Map(readable, context => resolve(context)._dashboard);
         SnapshotEndpoints.Map(routes.WithRequiredRole(Role.Operate, Role.Operate), context => resolve(context)._snapshots);
-    }
-
-    // Another replica's status or health must not be reported as this server's.
-    private StatusEndpoints LocalStatus()
-    {
-        _gateway.RequireLocalNode();
-        return _status;
     }
 }

@@ -18,9 +18,6 @@ internal sealed record HostProcessInfo(ImmutableArray<string> Groups, Func<HttpC
     /// <summary>Returns the Akka.Cluster membership, or null if it is not shown.</summary>
     public Func<object?> Cluster { get; init; } = static () => null;
 
-    /// <summary>Tests whether a group holds a partition map.</summary>
-    public Func<string, bool> IsPartitioned { get; init; } = static _ => false;
-
     /// <summary>The group names, or null if there is only one group.</summary>
     public string[]? GroupsIfSeveral => Groups.Length > 1 ? [.. Groups] : null;
 

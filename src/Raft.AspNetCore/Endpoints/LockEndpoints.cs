@@ -4,7 +4,6 @@ using Raft.AspNetCore.Requests;
 using Raft.Locks;
 using Raft.Locks.Client;
 using Raft.Locks.Messages;
-using Raft.Partitions;
 using Done = Raft.Locks.Messages.Done;
 
 namespace Raft.AspNetCore.Endpoints;
@@ -13,7 +12,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// The HTTP endpoints for locks and counters: <c>/locks/{name}</c> and <c>/counters/{name}</c>. A holder measures its time to
 /// live from when it sent its last successful request, so the server never renews a lock on its behalf.
 /// </summary>
-internal sealed class LockEndpoints
+internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
     /// <summary>The route parameter that holds the lock or counter name.</summary>
     public const string NameParameter = "resource";
@@ -23,26 +22,6 @@ internal sealed class LockEndpoints
     private const long QueuePositionTtlMs = 10_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-
-    private readonly Func<HttpContext, Deadline, ICoordinationGroup> _groupOf;
-    private readonly EndpointSettings _settings;
-
-    public LockEndpoints(RaftGateway gateway, EndpointSettings settings)
-    {
-        _groupOf = (context, deadline) => new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline);
-        _settings = settings;
-    }
-
-    /// <summary>
-    /// Creates endpoints for locks in a partitioned group. Each request is routed to the same key slot that the .NET client
-    /// uses for the lock's name.
-    /// </summary>
-    public LockEndpoints(PartitionClient partitions, EndpointSettings settings)
-    {
-        _groupOf = (context, deadline) => new PartitionedLockGroup(
-            partitions.For(CoordinationClient.PartitionKeyOf(LockRequest.ParseName(Target(context)))), deadline);
-        _settings = settings;
-    }
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> resolve)
     {
@@ -79,20 +58,23 @@ internal sealed class LockEndpoints
         _ => throw new NotSupportedException(response.GetType().Name),
     };
 
-    private async Task HandleAsync(HttpContext context, Func<HttpContext, ICoordinationGroup, Task> handler)
+    private LockGroup GroupOf(HttpContext context, Deadline deadline) =>
+        new(gateway, context.Connection.RemoteIpAddress, deadline);
+
+    private async Task HandleAsync(HttpContext context, Func<HttpContext, LockGroup, Task> handler)
     {
         try
         {
-            var deadline = Deadline.After(_settings.RequestTimeout);
-            await handler(context, _groupOf(context, deadline));
+            var deadline = Deadline.After(settings.RequestTimeout);
+            await handler(context, GroupOf(context, deadline));
         }
         catch (GatewayFailureException failure)
         {
-            await FailureResponse.WriteAsync(context, failure.Response, _settings);
+            await FailureResponse.WriteAsync(context, failure.Response, settings);
         }
     }
 
-    private async Task InspectAsync(HttpContext context, ICoordinationGroup group)
+    private async Task InspectAsync(HttpContext context, LockGroup group)
     {
         var request = LockRequest.Read(Target(context), static () => string.Empty);
         var found = await group.InspectAsync(request.Name, context.RequestAborted);
@@ -109,7 +91,7 @@ internal sealed class LockEndpoints
     /// queue position. An unsuccessful claim with a generated owner is cancelled when the request ends, because the client
     /// cannot refer to it again.
     /// </summary>
-    private async Task AcquireAsync(HttpContext context, ICoordinationGroup group)
+    private async Task AcquireAsync(HttpContext context, LockGroup group)
     {
         var request = LockRequest.Read(Target(context), NewOwner, "owner", "ttl-ms", "wait-ms", "permits", "value");
         var owner = request.Claim.Owner;
@@ -119,7 +101,7 @@ internal sealed class LockEndpoints
         {
             // The queue position expires quickly, because the client may never retry.
             var enter = new Enter(owner, Math.Min(request.TimeToLive, QueuePositionTtlMs));
-            var entered = await group.ApplyAsync(enter, _settings.RequestTimeout, context.RequestAborted);
+            var entered = await group.ApplyAsync(enter, settings.RequestTimeout, context.RequestAborted);
             if (entered is Entered alive)
             {
                 incarnation = alive.Incarnation;
@@ -142,7 +124,7 @@ internal sealed class LockEndpoints
 
     /// <summary>Acquires the lock for a registered owner, and writes the response.</summary>
     /// <returns>Whether the response granted the lock.</returns>
-    private async Task<bool> AcquireAsync(HttpContext context, ICoordinationGroup group, LockRequest request, long incarnation)
+    private async Task<bool> AcquireAsync(HttpContext context, LockGroup group, LockRequest request, long incarnation)
     {
         var name = request.Name;
         var claim = request.Claim;
@@ -154,12 +136,12 @@ internal sealed class LockEndpoints
         // arrives before the request times out.
         var waitDeadline = Deadline.After(request.Wait)
             .AtMost(TimeSpan.FromMilliseconds(request.TimeToLive) / 2)
-            .AtMost(_settings.RequestTimeout / 2)
+            .AtMost(settings.RequestTimeout / 2)
             .AtMost(TimeSpan.FromMilliseconds(QueuePositionTtlMs) / 2);
         var queue = new WaitQueuePoller(group, TimeProvider.System, PollInterval);
         while (true)
         {
-            switch (await group.ApplyAsync(acquire, _settings.RequestTimeout, aborted))
+            switch (await group.ApplyAsync(acquire, settings.RequestTimeout, aborted))
             {
                 case Granted granted:
                     if (request.Value is { } value
@@ -200,11 +182,11 @@ internal sealed class LockEndpoints
     /// Publishes the holder's value. The lock is already held at this point, so a failure is reported with an unknown outcome
     /// rather than as not done.
     /// </summary>
-    private async Task<CoordinationResult> ProclaimAsync(ICoordinationGroup group, Proclaim proclaim, CancellationToken aborted)
+    private async Task<CoordinationResult> ProclaimAsync(LockGroup group, Proclaim proclaim, CancellationToken aborted)
     {
         try
         {
-            return await group.ApplyAsync(proclaim, _settings.RequestTimeout, aborted);
+            return await group.ApplyAsync(proclaim, settings.RequestTimeout, aborted);
         }
         catch (GatewayFailureException failure)
         {
@@ -221,13 +203,13 @@ internal sealed class LockEndpoints
     /// </summary>
     private async Task RemoveOwnerAsync(HttpContext context, Leave leave)
     {
-        var deadline = Deadline.After(_settings.RequestTimeout);
+        var deadline = Deadline.After(settings.RequestTimeout);
         while (deadline.Remaining > TimeSpan.Zero)
         {
             try
             {
-                var group = _groupOf(context, deadline);
-                await group.ApplyAsync(leave, _settings.RequestTimeout, CancellationToken.None);
+                var group = GroupOf(context, deadline);
+                await group.ApplyAsync(leave, settings.RequestTimeout, CancellationToken.None);
                 return;
             }
             catch (GatewayFailureException)
@@ -237,11 +219,11 @@ internal sealed class LockEndpoints
         }
     }
 
-    private async Task RenewAsync(HttpContext context, ICoordinationGroup group)
+    private async Task RenewAsync(HttpContext context, LockGroup group)
     {
         var held = LockRequest.Read(Target(context), ThrowMissingOwner, "owner", "token");
         var keep = new KeepAlive(held.Claim.Owner, Token: held.Token > 0 ? held.Token : throw MissingToken());
-        var response = await group.ApplyAsync(keep, _settings.RequestTimeout, context.RequestAborted);
+        var response = await group.ApplyAsync(keep, settings.RequestTimeout, context.RequestAborted);
         await (response is KeptAlive alive
             ? WriteOkAsync(context, new { held.Owner, held.Token, TimeToLiveMs = alive.TimeToLive })
             : WriteRefusalAsync(context, response));
@@ -251,11 +233,11 @@ internal sealed class LockEndpoints
     /// Releases the hold that the request's fencing token identifies. Without a token it only removes the owner from the wait
     /// queue, because a delayed request must not end a later hold of the same owner.
     /// </summary>
-    private async Task ReleaseAsync(HttpContext context, ICoordinationGroup group)
+    private async Task ReleaseAsync(HttpContext context, LockGroup group)
     {
         var held = LockRequest.Read(Target(context), ThrowMissingOwner, "owner", "token");
         var release = new Release(held.Name, held.Claim.Owner, held.Claim.Ticket, held.Token);
-        var response = await group.ApplyAsync(release, _settings.RequestTimeout, context.RequestAborted);
+        var response = await group.ApplyAsync(release, settings.RequestTimeout, context.RequestAborted);
         await (response switch
         {
             Done => WriteOkAsync(context, new { Outcome = JsonResponse.Text(RaftOutcome.Done) }),
@@ -267,7 +249,7 @@ internal sealed class LockEndpoints
         });
     }
 
-    private async Task CountAsync(HttpContext context, ICoordinationGroup group)
+    private async Task CountAsync(HttpContext context, LockGroup group)
     {
         var target = Target(context);
         target.AllowOnly("add");
@@ -279,7 +261,7 @@ internal sealed class LockEndpoints
         }
 
         var name = LockRequest.ParseName(target);
-        var response = await group.ApplyAsync(new Add(name, delta), _settings.RequestTimeout, context.RequestAborted);
+        var response = await group.ApplyAsync(new Add(name, delta), settings.RequestTimeout, context.RequestAborted);
         await (response is Counted counted ? WriteOkAsync(context, new { counted.Value }) : WriteRefusalAsync(context, response));
     }
 }

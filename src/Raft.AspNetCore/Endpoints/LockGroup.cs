@@ -34,38 +34,6 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
         : throw new GatewayFailureException(response);
 }
 
-/// <summary>
-/// Sends one HTTP request's commands and queries to a partitioned group, addressed to the key slot that holds the requested
-/// lock.
-/// </summary>
-internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) : ICoordinationGroup
-{
-    private readonly CoordinationGroup _group = new(slot);
-
-    /// <summary>Applies a coordination command.</summary>
-    /// <exception cref="GatewayFailureException">The command was not applied, or its outcome is unknown.</exception>
-    public Task<CoordinationResult> ApplyAsync(
-        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
-        TranslateAsync(_group.ApplyAsync(command, deadline.AtMost(timeout).Remaining, cancellationToken));
-
-    /// <summary>Reads a resource's holders and waiters.</summary>
-    /// <exception cref="GatewayFailureException">The read failed or timed out.</exception>
-    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken) =>
-        TranslateAsync(_group.InspectAsync(name, cancellationToken));
-
-    private static async Task<T> TranslateAsync<T>(Task<T> request)
-    {
-        try
-        {
-            return await request;
-        }
-        catch (RaftRequestException failed)
-        {
-            throw new GatewayFailureException(new GatewayResponse.Failed(failed.Failure));
-        }
-    }
-}
-
 /// <summary>A request to Raft was rejected, or its outcome is unknown.</summary>
 internal sealed class GatewayFailureException(GatewayResponse response) : Exception(response.ToString())
 {

@@ -18,9 +18,6 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
     /// </summary>
     public static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(90);
 
-    /// <summary>The partitioned group that this group is a partition of, whose planner owns its membership; or null.</summary>
-    public string? PartitionOf { get; init; }
-
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, MemberEndpoints> resolve)
     {
         routes.MapGet("/members", context => resolve(context).ListAsync(context));
@@ -138,7 +135,6 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
 
     private async Task ChangeAsync(HttpContext context, Func<HttpContext, MembershipRequest> createRequest)
     {
-        RequireOwnMembership();
         var change = createRequest(context);
         await RespondAsync(context, await gateway.AdministerAsync(change, Deadline.After(ChangeTimeout), context.RequestAborted));
     }
@@ -146,7 +142,6 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
     /// <summary>Promotes a nonvoter by adding it as a voter at its current address.</summary>
     private async Task PromoteAsync(HttpContext context)
     {
-        RequireOwnMembership();
         var target = Target(context);
         target.AllowOnly("previous");
         var id = Id(context);
@@ -169,17 +164,6 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         {
             var promote = new AddVoter(id, server.Address) { PreviousIndex = previous };
             await RespondAsync(context, await gateway.AdministerAsync(promote, deadline, context.RequestAborted));
-        }
-    }
-
-    private void RequireOwnMembership()
-    {
-        if (PartitionOf is not null)
-        {
-            throw new RequestRefusedException(
-                StatusCodes.Status409Conflict,
-                $"group '{gateway.Group}' is a partition, whose replicas are placed automatically; change the members of "
-                    + $"'{PartitionOf}', or drain a server with 'partition use'");
         }
     }
 

@@ -32,8 +32,8 @@ internal sealed class QuotaEndpoints(Func<IRaftRequest, CancellationToken, Task<
         settings);
 
     /// <summary>
-    /// Returns the endpoints of the application's dictionary that the request names. The name selects the group and the hash
-    /// slot, and guarantees that the command never reaches another state machine.
+    /// Returns the endpoints of the application's dictionary that the request names. The name selects the group, and
+    /// guarantees that the command never reaches another state machine.
     /// </summary>
     public static QuotaEndpoints OfDictionary(HttpContext context, RaftRuntime? runtime)
     {

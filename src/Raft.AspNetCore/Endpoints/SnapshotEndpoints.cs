@@ -15,7 +15,6 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings se
 
     private async Task TakeAsync(HttpContext context)
     {
-        gateway.RequireLocalNode();
         context.Features.GetRequired<RequestTargetFeature>().Target.AllowOnly();
         var response = await gateway.AskLocalAsync(new TakeSnapshot(), Deadline.After(SnapshotTimeout), context.RequestAborted);
         await (response is GatewayResponse.Replied { Reply: SnapshotTaken taken }

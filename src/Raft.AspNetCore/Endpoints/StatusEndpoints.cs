@@ -97,9 +97,7 @@ internal sealed class StatusEndpoints(
     private async Task ReadyAsync(HttpContext context)
     {
         var (status, error) = await GetStatusAsync(context);
-        var reason = status is null
-            ? error
-            : await health.FindReadinessProblemAsync(status, StatusTimeout, context.RequestAborted);
+        var reason = status is null ? error : health.FindReadinessProblem(status);
         reason ??= await GetOtherGroupsProblemAsync(HealthCheckKind.Ready, context);
         reason = await RedactAsync(reason, context);
         await JsonResponse.WriteAsync(

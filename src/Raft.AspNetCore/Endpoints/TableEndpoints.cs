@@ -13,7 +13,7 @@ internal static class TableEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DataRequest> resolve)
     {
-        string[] parameters = ["key", "slot", "limit", "cursor"];
+        string[] parameters = ["key", "limit", "cursor"];
         var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
         operated.MapGet("/tables", context => resolve(context).RespondAsync(ListAsync));
         operated.MapGet("/tables/{table}/rows", context => resolve(context).RespondAsync(ReadRowsAsync, parameters));
@@ -73,9 +73,8 @@ internal static class TableEndpoints
         }
 
         var page = await ReadAsync<ChangeView>(request, query);
-        var changes = page.Items.Select((change, position) =>
-            change.CompareWith(page.Items.Skip(position + 1).FirstOrDefault(older => older.Slot == change.Slot)));
-        return new { Changes = changes, Reach = page.Reach.Distinct(), Cursor = DataRequest.Format(page.Next) };
+        var changes = page.Items.Select((change, position) => change.CompareWith(page.Items.ElementAtOrDefault(position + 1)));
+        return new { Changes = changes, page.Reach, Cursor = DataRequest.Format(page.Next) };
     }
 
     private static async Task<DataPage<T>> ReadAsync<T>(DataRequest request, DataQuery query)

@@ -11,23 +11,6 @@ internal sealed class VerifyEndpoints(RaftGateway gateway)
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> resolve) =>
         routes.MapPost("/verify", context => resolve(context).VerifyAsync(context));
 
-    /// <summary>
-    /// Parses <c>source</c>, the only allowed query parameter. Returns the empty server id if the parameter is missing.
-    /// </summary>
-    public static ServerId SourceOf(HttpContext context)
-    {
-        var target = context.Features.GetRequired<RequestTargetFeature>().Target;
-        target.AllowOnly("source");
-        try
-        {
-            return target.Parameter("source") is { } source ? new ServerId(source) : default;
-        }
-        catch (ArgumentException invalid)
-        {
-            throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"the parameter 'source': {invalid.Message}");
-        }
-    }
-
     public static object Show(IntegrityStatus status) => new
     {
         status.Problem,
@@ -37,7 +20,7 @@ internal sealed class VerifyEndpoints(RaftGateway gateway)
         LastCheck = status.LastCheck is { } check ? Show(check) : null,
     };
 
-    public static object Show(ConsistencyCheck check) => new
+    private static object Show(ConsistencyCheck check) => new
     {
         check.Index,
         Outcome = JsonNamingPolicy.CamelCase.ConvertName(check.Outcome.ToString()),
@@ -52,6 +35,23 @@ internal sealed class VerifyEndpoints(RaftGateway gateway)
             replica.IsCopy,
         }),
     };
+
+    /// <summary>
+    /// Parses <c>source</c>, the only allowed query parameter. Returns the empty server id if the parameter is missing.
+    /// </summary>
+    private static ServerId SourceOf(HttpContext context)
+    {
+        var target = context.Features.GetRequired<RequestTargetFeature>().Target;
+        target.AllowOnly("source");
+        try
+        {
+            return target.Parameter("source") is { } source ? new ServerId(source) : default;
+        }
+        catch (ArgumentException invalid)
+        {
+            throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"the parameter 'source': {invalid.Message}");
+        }
+    }
 
     private async Task VerifyAsync(HttpContext context)
     {

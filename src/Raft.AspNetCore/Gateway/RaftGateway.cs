@@ -12,11 +12,9 @@ namespace Raft.AspNetCore.Gateway;
 /// <summary>
 /// Submits requests from HTTP clients to the local node without retrying them, and reports their outcome. A follower forwards
 /// them to the leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only consistency checks
-/// use a client that tracks the leader. On a server without a replica of a partition, a
-/// <see cref="RemoteReplica"/> takes the role of the local node.
+/// use a client that tracks the leader.
 /// </summary>
-internal sealed class RaftGateway(
-    ActorSystem system, string group, IActorRef raft, EndpointSettings settings, RemoteReplica? remote = null)
+internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
 {
     private static readonly ShuttingDown Stopped = new(RaftOutcome.NotDone);
 
@@ -28,38 +26,16 @@ internal sealed class RaftGateway(
         new RaftClientSettings
         {
             Group = group,
-            Contacts = remote?.Addresses ?? [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
+            Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
             AttemptTimeout = settings.RequestTimeout,
         },
         $"raft-verify-{group}-{Guid.NewGuid():N}"));
 
     // Requests that arrive after the node has stopped, while HTTP is draining, fail immediately instead of timing out.
-    private readonly Task _stopped = remote is null ? raft.WatchAsync() : new TaskCompletionSource().Task;
+    private readonly Task _stopped = raft.WatchAsync();
 
     /// <summary>The group's name.</summary>
     public string Group => group;
-
-    /// <summary>The other server's replica that receives the requests, or null if the node is local.</summary>
-    public RemoteReplica? Remote => remote;
-
-    /// <summary>Refuses a request about this server's own replica, if it has none.</summary>
-    /// <exception cref="RequestRefusedException">The node is remote.</exception>
-    public void RequireLocalNode()
-    {
-        if (remote is not null)
-        {
-            throw new RequestRefusedException(StatusCodes.Status404NotFound, remote.Refusal);
-        }
-    }
-
-    /// <summary>Stops the gateway's client actor, if it has started one.</summary>
-    public void Stop()
-    {
-        if (_client.IsValueCreated)
-        {
-            system.Stop(_client.Value.Actor);
-        }
-    }
 
     /// <summary>
     /// Whether the gateway itself resends a request to the leader, because the node redirects instead of forwarding.

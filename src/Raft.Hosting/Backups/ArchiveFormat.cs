@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Partitions;
 
 namespace Raft.Backups;
 
@@ -11,7 +10,7 @@ internal static class ArchiveFormat
 {
     public const string Extension = ".raftbackup";
 
-    /// <summary>The maximum size of a payload. A manifest needs about 100 KiB per partitioned group.</summary>
+    /// <summary>The maximum size of a payload.</summary>
     public const int MaxPayloadBytes = 32 * 1024 * 1024;
 
     // Sums of the parts' sizes must not overflow.
@@ -50,37 +49,14 @@ internal static class ArchiveFormat
         {
             Require(group is { Name.Length: > 0 } && names.Add(group.Name), "a group has no name of its own");
             Require(Enum.IsDefined(group.Kind), $"group '{group.Name}' has the unknown kind {group.Kind}");
-            Require(!group.Parts.IsDefaultOrEmpty, $"group '{group.Name}' has no parts");
-            foreach (var part in group.Parts)
-            {
-                Require(
-                    part is { Index: >= 0, Version: >= 0, LogTime: >= 0, Bytes: >= 0 and <= MaxPartBytes }
-                        && part.Number > lastNumber,
-                    $"group '{group.Name}' has an invalid part after part {lastNumber}");
-                lastNumber = part.Number;
-            }
-
-            Require(HasExpectedSlots(group), $"group '{group.Name}' has missing, repeated or invalid slots");
+            Require(
+                group.Part is { Index: >= 0, Version: >= 0, LogTime: >= 0, Bytes: >= 0 and <= MaxPartBytes }
+                    && group.Part.Number > lastNumber,
+                $"group '{group.Name}' has an invalid part after part {lastNumber}");
+            lastNumber = group.Part.Number;
         }
 
         return manifest;
-    }
-
-    private static bool HasExpectedSlots(BackupGroup group)
-    {
-        if (group.Parts is [{ Slot: null }])
-        {
-            return group.Kind != BackupGroupKind.Partitioned;
-        }
-
-        var slots = group.Parts.Where(static part => part.Bytes > 0).Select(static part => part.Slot ?? -1).Distinct()
-            .Count(Slots.Exists);
-        return slots == group.Parts.Length && group.Kind switch
-        {
-            BackupGroupKind.Partitioned => slots == Slots.Count,
-            BackupGroupKind.Entities => true,
-            _ => false,
-        };
     }
 
     private static void Require([DoesNotReturnIf(false)] bool condition, string problem)

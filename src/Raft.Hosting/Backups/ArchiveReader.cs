@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Partitions.Messages;
 
 namespace Raft.Backups;
 
@@ -48,7 +47,7 @@ internal sealed class ArchiveReader(Stream input)
         }
 
         var manifest = ArchiveFormat.ReadManifest(Payload);
-        foreach (var part in manifest.Groups.SelectMany(static group => group.Parts))
+        foreach (var part in manifest.Groups.Select(static group => group.Part))
         {
             if (part.Number > _parts.Count || _parts[part.Number - 1] != part.Digest)
             {
@@ -84,12 +83,6 @@ internal sealed class ArchiveReader(Stream input)
             }
         }
     }
-
-    /// <summary>Enumerates a part like <see cref="BlocksOfAsync"/>, but only the blocks of its state machine.</summary>
-    public IAsyncEnumerable<ReadOnlyMemory<byte>> StateBlocksOfAsync(BackupPart part, CancellationToken cancellationToken) =>
-        part.Slot is null
-            ? BlocksOfAsync(part, cancellationToken)
-            : SlotImage.UnwrapAsync(BlocksOfAsync(part, cancellationToken));
 
     /// <summary>Reads the next record, and returns its kind.</summary>
     public async ValueTask<RecordKind> ReadAsync(CancellationToken cancellationToken)

@@ -5,8 +5,8 @@ using Raft.Backups.Stores;
 namespace Raft.Backups;
 
 /// <summary>
-/// Backs up and restores everything that a cluster holds, while it runs: groups, dictionaries, locks, entities and partitioned
-/// state (docs/operations/backup.md). Inject it, or use <c>RaftRuntime.Backups</c>, in a server or a client. Thread-safe.
+/// Backs up and restores everything that a cluster holds, while it runs: groups, dictionaries, locks and entities
+/// (docs/operations/backup.md). Inject it, or use <c>RaftRuntime.Backups</c>, in a server or a client. Thread-safe.
 /// Backups are compressed, and encrypted if <c>raft.backup.encryption-key</c> is set.
 /// </summary>
 /// <example><code>await backups.WriteAsync("/backups/monday.raftbackup");</code></example>
@@ -69,7 +69,7 @@ public sealed class BackupClient
 
     /// <summary>
     /// Writes a backup to a stream, such as an object store's. It contains every write that was acknowledged before the call.
-    /// Each group, hash slot and partition of entities is copied as of its own point in time during the call.
+    /// Each group is copied as of its own point in time during the call.
     /// </summary>
     /// <param name="archive">The stream, which need not be seekable. It must accept data at least once a minute.</param>
     /// <param name="options">The options; null for the defaults.</param>
@@ -98,7 +98,7 @@ public sealed class BackupClient
     /// <param name="archive">A seekable stream, positioned at the start of the archive. It is read up to three times.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Interrupts the restore.</param>
-    /// <returns>The groups and parts that were restored, or that a dry run would restore.</returns>
+    /// <returns>The groups that were restored, or that a dry run would restore.</returns>
     /// <exception cref="ArgumentException">The stream is not seekable.</exception>
     /// <exception cref="InvalidDataException">
     /// The archive is truncated or damaged, or does not match <c>raft.backup.encryption-key</c>. Nothing has changed.
@@ -202,7 +202,7 @@ public sealed class BackupClient
             await ForEachAsync(RaftOutcome.Unknown, static plan => plan.EndAsync()).ConfigureAwait(false);
         }
 
-        return manifest with { Groups = [.. plans.Select(static one => one.Group with { Parts = one.Plan.Parts })] };
+        return manifest with { Groups = [.. plans.Select(static planned => planned.Group)] };
 
         async Task ForEachAsync(RaftOutcome outcome, Func<RestorePlan, Task> step)
         {
@@ -309,19 +309,14 @@ public sealed class BackupClient
 
     private async Task<List<(BackupGroup Group, RestorePlan Plan)>> PlanAsync(BackupManifest manifest, RestoreRun run)
     {
-        if (run.Options is { Partition: { } partition, Groups.Count: not 1 })
-        {
-            throw new BackupException($"to restore only partition {partition}, name its group and no other");
-        }
-
         var plans = new List<(BackupGroup, RestorePlan)>();
         foreach (var group in SelectSources(manifest, run.Options))
         {
             await RunStepAsync(group, RaftOutcome.NotDone, async () =>
             {
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
-                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, for "
-                    + "entities with the same number of partitions, or name the groups to restore");
+                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, or "
+                    + "name the groups to restore");
                 if (target.Kind != group.Kind)
                 {
                     throw new BackupException($"its kind is {group.Kind} in the backup, but {target.Kind} in the cluster");

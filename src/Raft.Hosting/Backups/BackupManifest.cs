@@ -15,8 +15,8 @@ public sealed record BackupManifest(
 /// <summary>One group in a backup.</summary>
 /// <param name="Name">The group's name.</param>
 /// <param name="Kind">How the group stores its state.</param>
-/// <param name="Parts">The group's state, in the order of the archive.</param>
-public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArray<BackupPart> Parts)
+/// <param name="Part">The part of the archive that holds the group's state.</param>
+public sealed record BackupGroup(string Name, BackupGroupKind Kind, BackupPart Part)
 {
     /// <summary>The group's identity, which distinguishes it from other clusters' groups of the same name.</summary>
     public string Identity { get; init; } = string.Empty;
@@ -51,41 +51,31 @@ public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArr
 
     /// <summary>Whether the state is unconfirmed, although the replicas of a healthy group would have confirmed it.</summary>
     internal bool IsDoubtful => Unconfirmed is not (null or Confirmation.NotHashableReason);
-
-    /// <summary>The size of the group's state in the archive, in bytes.</summary>
-    [JsonIgnore]
-    public long Bytes => Parts.Sum(static part => part.Bytes);
 }
 
 /// <summary>How a group in a backup stores its state. It can be restored only into a group of the same kind.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<BackupGroupKind>))]
 public enum BackupGroupKind
 {
-    /// <summary>One state machine in memory, such as your own, dictionaries or locks. It has one part.</summary>
-    Unpartitioned,
+    /// <summary>The snapshot of a state machine, such as your own, dictionaries or locks.</summary>
+    Snapshot,
 
-    /// <summary>One state machine in memory per hash slot. It has one part per slot.</summary>
-    Partitioned,
-
-    /// <summary>The events and snapshots of persistent actors. It has one part, or one per partition.</summary>
+    /// <summary>The events and snapshots of persistent actors.</summary>
     Entities,
 }
 
-/// <summary>A point-in-time copy of a group, of a hash slot, or of a partition of entities.</summary>
-/// <param name="Number">The part's number in the archive.</param>
+/// <summary>A point-in-time copy of a group's state.</summary>
+/// <param name="Number">The part's number in the archive, which also counts the parts of failed attempts.</param>
 /// <param name="Index">The index of the last log entry that the copy includes.</param>
 /// <param name="Version">The state machine version that a group needs to restore the part.</param>
 /// <param name="Bytes">The part's size, in bytes.</param>
 /// <param name="Checksum">The CRC-32C of the part.</param>
 public sealed record BackupPart(int Number, long Index, int Version, long Bytes, uint Checksum)
 {
-    /// <summary>The hash slot, or the first slot of a partition of entities; null in an unpartitioned group.</summary>
-    public int? Slot { get; init; }
-
     /// <summary>The time of that entry, if the part was replayed from the log archive; otherwise null.</summary>
     public DateTimeOffset? Time { get; init; }
 
-    /// <summary>The log time of an unpartitioned group, in milliseconds, from which its timers continue; otherwise 0.</summary>
+    /// <summary>The group's log time, in milliseconds, from which its timers continue.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long LogTime { get; init; }
 

@@ -6,7 +6,7 @@ public record BackupOptions
     /// <summary>The names of the groups to include. The default, empty, includes all.</summary>
     public IReadOnlyList<string> Groups { get; init; } = [];
 
-    /// <summary>How long to retry while a group has no leader or a slot is moving; 2 minutes by default.</summary>
+    /// <summary>How long to retry while a group has no leader; 2 minutes by default.</summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>
@@ -22,12 +22,6 @@ public record BackupOptions
 /// <summary>The options of a restore.</summary>
 public sealed record RestoreOptions : BackupOptions
 {
-    /// <summary>
-    /// The ID of the only partition to restore, in the current map of the only group in <see cref="BackupOptions.Groups"/>. The
-    /// default, null, restores all.
-    /// </summary>
-    public int? Partition { get; init; }
-
     /// <summary>
     /// The name of the archive's group that is restored into the only group in <see cref="BackupOptions.Groups"/>. The default,
     /// null, restores each group from the one of the same name.

@@ -1,6 +1,5 @@
 using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Partitions;
 
 namespace Raft.Backups;
 
@@ -12,8 +11,10 @@ internal sealed class BackupRun(
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly List<BackupPart> _parts = [];
     private int _position = -1;
+
+    // The share of the current group that has been written, from 0 to 1.
+    private double _fraction;
     private string _stateMachine = string.Empty;
     private string? _unconfirmed;
     private bool _hasRetriedConfirmation;
@@ -31,26 +32,21 @@ internal sealed class BackupRun(
     /// <summary>The part that is being written, with the size and checksum of its blocks so far.</summary>
     public BackupPart Current { get; private set; } = new(0, 0, 0, 0, 0);
 
-    /// <summary>The share of the current group that has been written, from 0 to 1.</summary>
-    public double Fraction { get; set; }
-
-    /// <summary>Sets <see cref="Fraction"/> from a total that may be too low, or 0 if it is unknown.</summary>
-    public void Estimate(long done, long total) => Fraction = total == 0 ? 0 : Math.Min(0.99, (double)done / total);
+    /// <summary>Estimates the current group's progress from a total that may be too low, or 0 if it is unknown.</summary>
+    public void Estimate(long done, long total) => _fraction = total == 0 ? 0 : Math.Min(0.99, (double)done / total);
 
     /// <summary>Writes one group.</summary>
     public async Task<BackupGroup> WriteAsync(GroupBackup group)
     {
         _position++;
         Group = group.Name;
-        Fraction = 0;
-        _parts.Clear();
-        _unconfirmed = null;
+        _fraction = 0;
         await ReportAsync(group.Name).ConfigureAwait(false);
         await group.WriteAsync(this).ConfigureAwait(false);
         var identity = string.Empty;
         await RetryAsync(async _ => identity = await group.GetIdentityAsync(cancellationToken).ConfigureAwait(false))
             .ConfigureAwait(false);
-        return new BackupGroup(group.Name, group.Kind, [.. _parts])
+        return new BackupGroup(group.Name, group.Kind, Current)
         {
             Identity = identity,
             StateMachine = _stateMachine,
@@ -74,22 +70,13 @@ internal sealed class BackupRun(
         }
     }
 
-    /// <summary>Reads a partition map; from any replica if there is no leader, and the options allow a stale state.</summary>
-    public async Task<PartitionMap> GetMapAsync(PartitionClient client)
-    {
-        var hasLeader = await VerifyLeaderAsync(client.MapGroup).ConfigureAwait(false) is not null;
-        return await client.GetMapAsync(hasLeader ? ReadConsistency.Linearizable : ReadConsistency.Stale, cancellationToken)
-            .ConfigureAwait(false);
-    }
-
     /// <summary>Begins a part, and abandons the previous one unless it was completed.</summary>
-    public ValueTask BeginPartAsync(StateExport export, int? slot)
+    public ValueTask BeginPartAsync(StateExport export)
     {
         Current = new BackupPart(++_lastNumber, export.Index, export.Version, 0, 0)
         {
-            Slot = slot,
             IsStale = export.IsStale,
-            LogTime = slot is null ? export.LogTime : 0,
+            LogTime = export.LogTime,
         };
         _stateMachine = export.StateMachine;
         return archive.WriteAsync(RecordKind.Part, default, cancellationToken);
@@ -106,9 +93,9 @@ internal sealed class BackupRun(
         }
     }
 
-    /// <summary>Waits for the replicas' verdict on an export, and adds its parts to the manifest.</summary>
+    /// <summary>Waits for the replicas' verdict on an export, and keeps its part for the manifest.</summary>
     /// <exception cref="RaftRequestException">The export must be repeated on another replica.</exception>
-    public async Task CompleteAsync(StateExport export, params IEnumerable<BackupPart> parts)
+    public async Task CompleteAsync(StateExport export, BackupPart part)
     {
         var (verdict, reason) = await export.Confirmation.WaitAsync(cancellationToken).ConfigureAwait(false);
 
@@ -121,21 +108,16 @@ internal sealed class BackupRun(
         }
 
         _hasRetriedConfirmation = false;
-        if (verdict != CopyVerdict.Confirmed)
-        {
-            _unconfirmed ??= reason;
-        }
-
-        _parts.AddRange(parts);
+        _unconfirmed = verdict == CopyVerdict.Confirmed ? null : reason;
+        Current = part;
     }
 
-    /// <summary>Repeats an attempt until it succeeds, or has failed for the retry timeout without completing a part.</summary>
+    /// <summary>Repeats an attempt until it succeeds, or has failed for the retry timeout.</summary>
     /// <param name="attempt">Receives the number of earlier attempts, and throws <see cref="RaftRequestException"/>.</param>
     /// <exception cref="BackupException">The attempts have failed.</exception>
     public async Task RetryAsync(Func<int, Task> attempt)
     {
-        var failingSince = 0L;
-        var parts = -1;
+        long? failingSince = null;
         for (var attempts = 0; ; attempts++)
         {
             try
@@ -145,9 +127,8 @@ internal sealed class BackupRun(
             }
             catch (RaftRequestException failure)
             {
-                failingSince = parts == _parts.Count ? failingSince : time.GetTimestamp();
-                parts = _parts.Count;
-                if (failure.IsPermanent || time.GetElapsedTime(failingSince) >= options.RetryTimeout)
+                failingSince ??= time.GetTimestamp();
+                if (failure.IsPermanent || time.GetElapsedTime(failingSince.Value) >= options.RetryTimeout)
                 {
                     throw new BackupException(
                         $"failed to back up group '{Group}': {failure.Message}. To leave a group out, name the others. "
@@ -164,7 +145,7 @@ internal sealed class BackupRun(
     private ValueTask ReportAsync(string activity)
     {
         _reportedAt = time.GetTimestamp();
-        var progress = new BackupProgress(activity, archive.Bytes, (_position + Fraction) / groups);
+        var progress = new BackupProgress(activity, archive.Bytes, (_position + _fraction) / groups);
         options.Progress?.Report(progress);
         return archive.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(progress), cancellationToken);
     }

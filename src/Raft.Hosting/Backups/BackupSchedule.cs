@@ -241,7 +241,7 @@ internal sealed class BackupSchedule(
         }
 
         await writing.ConfigureAwait(false);
-        _log.Info("Wrote the backup {Path} with {Bytes} bytes", path, manifest.Groups.Sum(static group => group.Bytes));
+        _log.Info("Wrote the backup {Path} with {Bytes} bytes", path, manifest.Groups.Sum(static group => group.Part.Bytes));
         _listDelay = TimeSpan.Zero;
         await files.RefreshAsync(DateTimeOffset.UtcNow, stopping).ConfigureAwait(false);
         if (await files.FindProblemAsync(key, stopping).ConfigureAwait(false) is { } problem)

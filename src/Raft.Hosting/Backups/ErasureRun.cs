@@ -1,5 +1,4 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Partitions;
 
 namespace Raft.Backups;
 
@@ -8,9 +7,6 @@ namespace Raft.Backups;
 /// <param name="cancellationToken">Stops the run.</param>
 internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellationToken)
 {
-    // Each partition's replicas take a snapshot.
-    private const int ConcurrentPartitions = 8;
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(3);
 
@@ -21,7 +17,7 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     {
         try
         {
-            await (group.Partitions is { } partitions ? EraseAsync(partitions) : EraseAsync(group.Client)).ConfigureAwait(false);
+            await EraseAsync(group.Client).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is BackupException or RaftRequestException)
         {
@@ -31,39 +27,6 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
                 RaftOutcome.Unknown,
                 failure);
         }
-    }
-
-    private async Task EraseAsync(PartitionClient client)
-    {
-        var map = await GetSettledMapAsync(client).ConfigureAwait(false);
-        foreach (var partitions in map.Partitions.Chunk(ConcurrentPartitions))
-        {
-            await Task.WhenAll(partitions.Select(async partition =>
-            {
-                using var connection = client.Connect(map, partition.Id);
-                await EraseAsync(connection.Client).ConfigureAwait(false);
-            })).ConfigureAwait(false);
-        }
-
-        var after = await GetSettledMapAsync(client).ConfigureAwait(false);
-        if (after.LastId != map.LastId || !after.Owners.SequenceEqual(map.Owners))
-        {
-            throw new BackupException("its slots moved meanwhile");
-        }
-    }
-
-    private async Task<PartitionMap> GetSettledMapAsync(PartitionClient client)
-    {
-        var map = await client.GetMapAsync(cancellationToken).ConfigureAwait(false);
-        if (map.Owners.IsEmpty || map.Reshaping is not null || map.Move is not null
-            || map.Partitions.Any(static partition => !partition.IsBootstrapped || partition.UnfinishedMove is not null))
-        {
-            throw new BackupException("its slots are moving or not yet served; see 'raftctl partition'");
-        }
-
-        return map.Servers.FirstOrDefault(static server => !server.Discards.IsEmpty) is { } late
-            ? throw new BackupException($"server {late.Id} has yet to delete its old replicas")
-            : map;
     }
 
     private async Task EraseAsync(RaftClient client)

@@ -1,13 +1,11 @@
-using Raft.Partitions;
-
 namespace Raft.Backups;
 
 /// <summary>The steps that restore one group. Each runs for all groups before the next one does.</summary>
-/// <param name="Parts">The parts that will be restored.</param>
-/// <param name="PrepareAsync">Shows that the parts, which follow the reader's position, work and fit. It changes nothing.</param>
-/// <param name="CompleteAsync">Replaces the state. It may read the parts again, from a second reader.</param>
-internal sealed record RestorePlan(
-    ImmutableArray<BackupPart> Parts, Func<ArchiveReader, Task> PrepareAsync, Func<ArchiveReader, Task> CompleteAsync)
+/// <param name="PrepareAsync">
+/// Shows that the group's part, which follows the reader's position, works and fits. It changes nothing.
+/// </param>
+/// <param name="CompleteAsync">Replaces the state. It may read the part again, from a second reader.</param>
+internal sealed record RestorePlan(Func<ArchiveReader, Task> PrepareAsync, Func<ArchiveReader, Task> CompleteAsync)
 {
     /// <summary>Checks that the preparation is still valid, just before the first change.</summary>
     public required Func<Task> ConfirmAsync { get; init; }
@@ -31,13 +29,10 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
     /// <summary>Returns whether the group has a typed state machine, and thus timers and an outbox.</summary>
     public Func<bool> IsTyped { get; init; } = static () => false;
 
-    /// <summary>The client of the group, or of its partition map.</summary>
+    /// <summary>The client of the group.</summary>
     public abstract RaftClient Client { get; }
 
-    /// <summary>The client of the group's partitions; null if it has none.</summary>
-    public virtual PartitionClient? Partitions => null;
-
-    /// <summary>The <see cref="OpenExport.Selection"/> of an unpartitioned group's only part.</summary>
+    /// <summary>The <see cref="OpenExport.Selection"/> of the group's part.</summary>
     public virtual ReadOnlyMemory<byte> Selection => default;
 
     /// <summary>Returns the group's identity, from any of its servers.</summary>
@@ -90,19 +85,11 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
         return default;
     }
 
-    /// <summary>Writes the group's parts.</summary>
+    /// <summary>Writes the group's part.</summary>
     public abstract Task WriteAsync(BackupRun run);
 
     /// <summary>Checks what the manifest alone can show, without changing the group.</summary>
     /// <exception cref="BackupException">The backup does not fit the group.</exception>
     /// <exception cref="RaftRequestException">The group did not respond.</exception>
     public abstract Task<RestorePlan> PlanRestoreAsync(BackupGroup source, RestoreRun run);
-
-    protected static void RequireNoPartition(RestoreRun run)
-    {
-        if (run.Options.Partition is { } partition)
-        {
-            throw new BackupException($"it is not partitioned, so it has no partition {partition}");
-        }
-    }
 }

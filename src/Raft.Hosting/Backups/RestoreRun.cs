@@ -1,7 +1,6 @@
 using Raft.Actors.Client;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Partitions;
 
 namespace Raft.Backups;
 
@@ -16,8 +15,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(5);
 
     private readonly List<GroupRestore> _uploads = [];
-    private readonly List<IDisposable> _connections = [];
-    private readonly double _totalBytes = Math.Max(1, manifest.Groups.Sum(static group => (double)group.Bytes));
+    private readonly double _totalBytes = Math.Max(1, manifest.Groups.Sum(static group => (double)group.Part.Bytes));
     private long _renewedAt = time.GetTimestamp();
 
     /// <summary>The backup's ID.</summary>
@@ -38,55 +36,35 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     /// <summary>Returns a reader that reports progress, and keeps the uploads of earlier groups from expiring.</summary>
     public ArchiveReader Read(Stream archive) => new(archive) { OnRecord = OnRecordAsync };
 
-    /// <summary>Returns a client of a partition, which lasts as long as this restore.</summary>
-    public RaftClient Connect(PartitionClient client, PartitionMap map, int partition)
+    /// <summary>Plans the restore of a snapshot, which is uploaded to its group.</summary>
+    /// <param name="source">The backup's group.</param>
+    /// <param name="client">The client of the group whose state is replaced.</param>
+    public async Task<RestorePlan> PlanUploadAsync(BackupGroup source, RaftClient client)
     {
-        var connection = client.Connect(map, partition);
-        _connections.Add(connection);
-        return connection.Client;
-    }
-
-    /// <summary>Plans the restore of snapshots: one upload to each Raft group that receives parts.</summary>
-    /// <param name="source">The parts to restore.</param>
-    /// <param name="clientOf">Returns a part's Raft group; the same instance for the same group.</param>
-    public async Task<RestorePlan> PlanUploadsAsync(BackupGroup source, Func<BackupPart, RaftClient> clientOf)
-    {
-        var uploads = new OrderedDictionary<RaftClient, GroupRestore>();
-        foreach (var parts in source.Parts.GroupBy(clientOf))
+        var part = source.Part;
+        await RequireVersionAsync(client, part.Version).ConfigureAwait(false);
+        var upload = new GroupRestore(client, part.Digest, Checks, options.RetryTimeout, token)
         {
-            await RequireVersionAsync(parts.Key, parts.Max(static part => part.Version)).ConfigureAwait(false);
-            var digest = parts.Aggregate(default(BlockDigest), static (sum, part) => sum.Add(part.Digest));
-            uploads.Add(parts.Key, new GroupRestore(parts.Key, digest, Checks, options.RetryTimeout, token)
-            {
-                LogTime = parts.Max(static part => part.LogTime),
-                IsDryRun = options.IsDryRun,
-                IsForWaitingGroup = source.IsForWaitingGroup,
-            });
-        }
-
-        _uploads.AddRange(uploads.Values);
-        await ForAllAsync(upload => upload.CheckAsync(source.StateMachine)).ConfigureAwait(false);
-        return new RestorePlan(source.Parts, PrepareAsync, _ => ForAllAsync(CompleteAsync))
-        {
-            ConfirmAsync = () => ForAllAsync(static upload => upload.RenewAsync()),
+            LogTime = part.LogTime,
+            IsDryRun = options.IsDryRun,
+            IsForWaitingGroup = source.IsForWaitingGroup,
         };
-
-        Task ForAllAsync(Func<GroupRestore, Task> step) => Task.WhenAll(uploads.Values.Select(step));
-
-        Task CompleteAsync(GroupRestore upload) => upload.CompleteAsync(ForeignGroups.Contains(source.Name));
+        _uploads.Add(upload);
+        await upload.CheckAsync(source.StateMachine).ConfigureAwait(false);
+        return new RestorePlan(PrepareAsync, _ => upload.CompleteAsync(ForeignGroups.Contains(source.Name)))
+        {
+            ConfirmAsync = upload.RenewAsync,
+        };
 
         async Task PrepareAsync(ArchiveReader archive)
         {
-            foreach (var part in source.Parts)
+            await foreach (var block in archive.BlocksOfAsync(part, token).ConfigureAwait(false))
             {
-                await foreach (var block in archive.BlocksOfAsync(part, token).ConfigureAwait(false))
-                {
-                    await uploads[clientOf(part)].WriteAsync(block).ConfigureAwait(false);
-                }
+                await upload.WriteAsync(block).ConfigureAwait(false);
             }
 
             // Trying a state on disk can take longer than an upload may be idle.
-            var preparing = ForAllAsync(static upload => upload.PrepareAsync());
+            var preparing = upload.PrepareAsync();
             while (await Task.WhenAny(preparing, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != preparing)
             {
                 token.ThrowIfCancellationRequested();
@@ -97,58 +75,12 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         }
     }
 
-    /// <summary>Polls until a condition holds, such as one that a newly started cluster meets after a few seconds.</summary>
-    /// <param name="findObstacle">Returns why the condition does not hold, or null.</param>
-    /// <param name="timeout">The time limit; null for the retry timeout.</param>
-    /// <exception cref="BackupException">The condition still does not hold.</exception>
-    private async Task WaitAsync(Func<Task<string?>> findObstacle, TimeSpan? timeout = null)
-    {
-        var startedAt = time.GetTimestamp();
-        while (await findObstacle().ConfigureAwait(false) is { } obstacle)
-        {
-            if (time.GetElapsedTime(startedAt) >= (timeout ?? Options.RetryTimeout))
-            {
-                throw new BackupException(obstacle);
-            }
-
-            await Task.Delay(PollInterval, time, CancellationToken).ConfigureAwait(false);
-        }
-    }
-
     private Task<T> RequestAsync<T>(RaftClient client, IRaftRequest request) =>
         client.RequestAsync<T>(request, Options.RetryTimeout, CancellationToken);
-
-    /// <summary>Waits until all partitions serve, and returns the map with the parts that are to be restored.</summary>
-    /// <exception cref="BackupException">The map is not ready, or does not have the selected partition.</exception>
-    public async Task<(PartitionMap Map, ImmutableArray<BackupPart> Parts)> SelectAsync(
-        PartitionClient client, ImmutableArray<BackupPart> parts)
-    {
-        await RequestAsync<LeaderVerified>(client.MapGroup, new VerifyLeader()).ConfigureAwait(false);
-        var map = new PartitionMap();
-        await WaitAsync(async () =>
-        {
-            map = await client.GetMapAsync(CancellationToken).ConfigureAwait(false);
-            return map.Owners.IsEmpty || !map.Owners.Distinct().All(owner => map.Find(owner)!.IsBootstrapped)
-                ? "its partitions have not been bootstrapped; see 'raftctl partition'"
-                : null;
-        }).ConfigureAwait(false);
-        if (Options.Partition is not { } partition)
-        {
-            return (map, parts);
-        }
-
-        if (map.Owners.Contains(partition))
-        {
-            return (map, parts.RemoveAll(part => map.Owners[part.Slot!.Value] != partition));
-        }
-
-        throw new BackupException($"no partition {partition} has slots; see 'raftctl partition'");
-    }
 
     public async ValueTask DisposeAsync()
     {
         var cancelled = await Task.WhenAll(_uploads.Select(static upload => upload.TryCancelAsync())).ConfigureAwait(false);
-        _connections.ForEach(static connection => connection.Dispose());
         if (cancelled.Contains(false))
         {
             options.Progress?.Report(new BackupProgress("failed to discard an upload, which will expire instead", 0, 1));
@@ -159,14 +91,19 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     private async Task RequireVersionAsync(RaftClient client, int version)
     {
         await RequestAsync<LeaderVerified>(client, new VerifyLeader()).ConfigureAwait(false);
-        await WaitAsync(FindObstacleAsync, VersionTimeout).ConfigureAwait(false);
+        var startedAt = time.GetTimestamp();
+        while (await RequestAsync<ConfigurationInfo>(client, new GetConfiguration()).ConfigureAwait(false)
+            is { Configuration.StateMachineVersion: var current } && current < version)
+        {
+            if (time.GetElapsedTime(startedAt) >= VersionTimeout)
+            {
+                throw new BackupException(
+                    $"the restore needs state machine version {version}, but '{client.Settings.Group}' is at version {current}. "
+                    + "Start all of its servers, with software that supports it, and check their readiness");
+            }
 
-        async Task<string?> FindObstacleAsync() =>
-            await RequestAsync<ConfigurationInfo>(client, new GetConfiguration()).ConfigureAwait(false)
-                is { Configuration.StateMachineVersion: var current } && current < version
-                ? $"the restore needs state machine version {version}, but '{client.Settings.Group}' is at version {current}. "
-                    + "Start all of its servers, with software that supports it, and check their readiness"
-                : null;
+            await Task.Delay(PollInterval, time, CancellationToken).ConfigureAwait(false);
+        }
     }
 
     private async ValueTask OnRecordAsync(ArchiveReader archive)

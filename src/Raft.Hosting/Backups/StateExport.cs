@@ -61,9 +61,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         var members = await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
             .ConfigureAwait(false);
         var group = client.Settings.Group;
-        var extension = RaftExtension.Get(system);
-        var local = extension.Servers.Find(started => started.Settings.Group == group)
-            ?? extension.DynamicServers.GetValueOrDefault(group);
+        var local = RaftExtension.Get(system).Servers.Find(started => started.Settings.Group == group);
         var replicas = members.Configuration.Servers
             .OrderBy(replica => (replica.Id != local?.Settings.ServerId, replica.Id != leader.LeaderId))
             .ToList();
@@ -148,7 +146,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         var isLast = false;
         for (var number = 0L; !isLast; number++)
         {
-            // The window opens gradually, because most partitions fit into one chunk.
+            // The window opens gradually, because a small state fits into one chunk.
             while (reads.Count < Math.Min(number + 1, ReadExport.Window))
             {
                 reads.Enqueue(ReadAsync(number + reads.Count, cancellationToken));

@@ -151,16 +151,15 @@ public interface IReplicatedDictionary<TKey, TValue>
     IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(long version, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Reads the usage and the quota that this dictionary shares with the others in its group or, if the group is partitioned,
-    /// in its hash slot. The read is linearizable.
+    /// Reads the usage and the quota that this dictionary shares with the others in its group. The read is linearizable.
     /// </summary>
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The totals of all dictionaries that share the quota.</returns>
     Task<QuotaUsage> GetUsageAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Sets the quota that this dictionary shares with the others in its group or, if the group is partitioned, in its hash
-    /// slot. The quota is replicated and survives restarts. It is 64 MiB until it is set.
+    /// Sets the quota that this dictionary shares with the others in its group. The quota is replicated and survives
+    /// restarts. It is 64 MiB until it is set.
     /// </summary>
     /// <param name="quotaBytes">
     /// The quota, in bytes; see docs/guide/collections.md for the memory that each server then needs. A quota below the usage

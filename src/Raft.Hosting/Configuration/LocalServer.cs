@@ -21,8 +21,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
 
     /// <summary>
     /// Creates the server for development. It prefers the same port at each start, derived from the data directory, because
-    /// its address is stored in the groups' logs, and a partitioned group is unreachable for several seconds after the
-    /// address has changed.
+    /// its address is stored in the groups' logs.
     /// </summary>
     public static LocalServer Development(Config userConfig)
     {
@@ -53,7 +52,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
             }
             akka.actor.provider = remote
             {{Tcp}} { hostname = 127.0.0.1, port = {{Port}}, public-hostname = 127.0.0.1, public-port = 0, enable-ssl = off }
-            """).WithFallback(userConfig).WithFallback("raft.partitions.interval = 100ms");
+            """).WithFallback(userConfig);
         return SetsAny(userConfig, "heartbeat-timeout", "election-timeout", "leader-lease-timeout")
             ? config
             : config.WithFallback(ShortTimeouts);

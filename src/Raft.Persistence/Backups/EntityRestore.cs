@@ -4,15 +4,13 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Backups;
 
-/// <summary>Restores one backup into one group or partition of entities. See <see cref="RestoreItems"/>.</summary>
+/// <summary>Restores a backup into the group of entities. See <see cref="RestoreItems"/>.</summary>
 internal sealed class EntityRestore(EntityClient group, Guid backup, CancellationToken cancellationToken)
 {
     private const int CommandsInFlight = 8;
 
     /// <summary>The time limit for each command; null for <c>write-timeout</c>.</summary>
     public TimeSpan? Timeout { get; init; }
-
-    private int EnvelopeBytes => group.Slots is null ? 0 : Partitions.Messages.SlotEnvelope.Length;
 
     /// <summary>
     /// Throws unless the group is empty or holds this backup. A command with a wrong item count changes nothing.
@@ -35,7 +33,7 @@ internal sealed class EntityRestore(EntityClient group, Guid backup, Cancellatio
                 throw new InvalidDataException($"the entities in the backup are out of order after item {count}");
             }
 
-            var bytes = Split(whole).Max(static command => EntityCodec.Encode(command).Length) + EnvelopeBytes;
+            var bytes = Split(whole).Max(static command => EntityCodec.Encode(command).Length);
             if (bytes > maxCommandBytes)
             {
                 throw new InvalidDataException(

@@ -1,21 +1,28 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Messages;
-using Raft.Partitions.Model;
 using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// The persistence plugins' client for one group. It resends a command after a failure or timeout, and all its reads are
-/// linearizable. Failures are thrown as <see cref="RaftPersistenceException"/>. Thread-safe.
+/// The persistence plugins' client for the entities' group, and the state that a process's plugins share. It resends a command
+/// after a failure or timeout, and all its reads are linearizable. Failures are thrown as
+/// <see cref="RaftPersistenceException"/>. Thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A SemaphoreSlim whose wait handle is never used needs no disposal.")]
 internal sealed class EntityClient
 {
+    // A group usually has three or five servers, so while a majority is running, any three servers include a running one.
+    private const int ServersToPoll = 3;
+
+    private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(3);
+
     private readonly RaftClient _client;
     private readonly IActorRef? _ownServer;
     private readonly ITimeProvider _clock;
@@ -28,15 +35,13 @@ internal sealed class EntityClient
     /// <param name="client">A client of the group.</param>
     /// <param name="servers">The servers to poll for changes on behalf of live queries.</param>
     /// <param name="clock">The clock for deadlines.</param>
-    /// <param name="partitionIndex">The group's zero-based index among the partitions.</param>
     /// <param name="ownServer">This process's server, which is tried first for reads; null sends them to the leader.</param>
     public EntityClient(
         EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock,
-        int partitionIndex = 0, IActorRef? ownServer = null)
+        IActorRef? ownServer = null)
     {
         Settings = settings;
-        Slots = settings.Partitions > 0 ? SlotRange.Of(partitionIndex, settings.Partitions) : null;
-        Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {partitionIndex + 1})";
+        Name = $"'{settings.Group}'";
         Metrics = new EntityMetrics(settings.Group);
         Changes = new ChangeSignal(servers, ProbeAsync, 5 * settings.ResendAfter);
         _client = client;
@@ -46,9 +51,6 @@ internal sealed class EntityClient
 
     public EntitySettings Settings { get; }
 
-    /// <summary>The range of hash slots that this partition serves; null if the group is not a partition.</summary>
-    public SlotRange? Slots { get; }
-
     /// <summary>The group's quoted name, for error messages.</summary>
     public string Name { get; }
 
@@ -56,10 +58,32 @@ internal sealed class EntityClient
 
     public ChangeSignal Changes { get; }
 
+    public LoadedSnapshots Loaded { get; } = new();
+
+    public UnstoredSequenceNumbers Unstored { get; } = new();
+
     public ILoggingAdapter Logger { get; init; } = NoLogger.Instance;
 
     /// <summary>The current time on the monotonic clock that deadlines refer to.</summary>
     public TimeSpan Now => _clock.HighResMonotonicClock;
+
+    public static EntityClient Start(ActorSystem system, EntitySettings settings, ImmutableArray<string> addresses)
+    {
+        var logger = Logging.GetLogger(system, typeof(EntityClient));
+        var clientSettings = new RaftClientSettings
+        {
+            Group = settings.Group,
+            Contacts = addresses,
+            AttemptTimeout = settings.ResendAfter,
+            MaxBackoff = TimeSpan.FromMilliseconds(200),
+        };
+        var provider = ((ExtendedActorSystem)system).Provider;
+        var path = $"/user/{ServerPath.NameOf(settings.Group)}";
+        var localServer = settings.HasServer ? provider.ResolveCurrent(addresses[0] + path) : null;
+        var client = RaftClient.Start(system, clientSettings, "entity-client");
+        var servers = Enumerable.Range(0, ServersToPoll).Select(client.ServerAt);
+        return new EntityClient(settings, client, [.. servers], system.Scheduler, localServer) { Logger = logger };
+    }
 
     /// <summary>Decodes the result of a command or a query.</summary>
     public static T DecodeResult<T>(object? result)
@@ -132,6 +156,29 @@ internal sealed class EntityClient
         var versioned = DecodeResult<VersionedResult>(read.Result);
         var version = versioned.Version with { Group = read.Source.Group };
         return (Expect<T>(versioned.Result), new ReadPoint(read.Revision, version));
+    }
+
+    /// <summary>Checks health with a linearizable read, which requires a leader and a quorum.</summary>
+    public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var statistics = await ReadAsync<EntityStatistics>(new ReadStatistics(), Now + HealthTimeout, cancellationToken)
+                .ConfigureAwait(false);
+            return new PersistenceHealthCheckResult(
+                PersistenceHealthStatus.Healthy,
+                $"Group {Name} is responding",
+                Data: new Dictionary<string, object>
+                {
+                    ["entities"] = statistics.Entities,
+                    ["last-offset"] = statistics.LastPosition,
+                    ["bytes"] = statistics.Bytes,
+                });
+        }
+        catch (Exception failure) when (failure is RaftPersistenceException or OperationCanceledException)
+        {
+            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, failure.Message, failure);
+        }
     }
 
     private static T Expect<T>(EntityResult result)

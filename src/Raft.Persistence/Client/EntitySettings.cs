@@ -10,15 +10,11 @@ internal sealed record EntitySettings
     public const string Path = "raft.persistence";
 
     /// <param name="config">The configuration of the servers' actor system, with all defaults.</param>
-    /// <param name="name">The group's name without the number of partitions.</param>
-    /// <param name="partitions">The number of partitions; 0 for a single, unpartitioned group.</param>
+    /// <param name="group">The group's name.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid; the message names it.</exception>
-    public EntitySettings(Config config, string name, int partitions)
+    public EntitySettings(Config config, string group)
     {
-        // The partition count is part of the name, because servers with different counts must never form one group: some
-        // would acknowledge events that they do not store.
-        Group = GroupOf(name, partitions);
-        Partitions = partitions;
+        Group = group;
         HasServer = !config.GetBoolean("raft.client-only");
         MaxCommandBytes = GroupSections.Read(config, Group, ReadMaxCommandBytes);
         SettingsBinder.Bind(this, config);
@@ -34,16 +30,10 @@ internal sealed record EntitySettings
     public static Config Reference { get; } =
         ConfigurationFactory.FromResource("Raft.Persistence.reference.conf", typeof(EntitySettings).Assembly);
 
-    /// <summary>
-    /// The Raft group's name. With partitions, it names the partition map's group and includes the partition count, such as
-    /// <c>entities-16</c>.
-    /// </summary>
+    /// <summary>The Raft group's name.</summary>
     public string Group { get; }
 
     public bool HasServer { get; }
-
-    /// <summary>The number of partitions; 0 for a single, unpartitioned group.</summary>
-    public int Partitions { get; }
 
     [Setting(positive: true, max: "1d")]
     public TimeSpan WriteTimeout { get; }
@@ -54,7 +44,7 @@ internal sealed record EntitySettings
     [Setting(positive: true, max: "1d")]
     public TimeSpan ResendAfter { get; }
 
-    /// <summary>The limit per group. Each batch takes all waiting writes, so a low limit yields large batches.</summary>
+    /// <summary>Each batch takes all waiting writes, so a low limit yields large batches.</summary>
     public int MaxBatchesInFlight { get; init; } = 2;
 
     public int MaxCommandBytes { get; }
@@ -71,8 +61,6 @@ internal sealed record EntitySettings
 
     [Setting(size: true, min: "1KiB")]
     public int PageBytes { get; }
-
-    public static string GroupOf(string name, int partitions) => partitions > 0 ? $"{name}-{partitions}" : name;
 
     private static int ReadMaxCommandBytes(Config group)
     {

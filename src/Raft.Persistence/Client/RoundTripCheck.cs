@@ -9,12 +9,12 @@ namespace Raft.Persistence.Client;
 /// Verifies that the application's serializer reads events or snapshots back as they were written. Akka's default serializer
 /// omits false, 0 and null, so a property with another initial value would be recovered with that value. Thread-safe.
 /// </summary>
-/// <param name="groups">Provides the settings and the metrics.</param>
+/// <param name="group">Provides the settings and the metrics.</param>
 /// <param name="log">The plugin's log.</param>
 /// <param name="isSnapshot">
 /// Whether the payloads are snapshots. An entity changes their objects after recovery, so sharing matters only there.
 /// </param>
-internal sealed class RoundTripCheck(EntityGroups groups, ILoggingAdapter log, bool isSnapshot)
+internal sealed class RoundTripCheck(EntityClient group, ILoggingAdapter log, bool isSnapshot)
 {
     // Each check doubles the cost of serialization, so production checks only the first payloads of each type.
     private const int MaxChecksPerType = 100;
@@ -39,7 +39,7 @@ internal sealed class RoundTripCheck(EntityGroups groups, ILoggingAdapter log, b
             _checks[type] = checks + 1;
         }
 
-        return checks < MaxChecksPerType || groups.Settings.RejectsChangedPayloads;
+        return checks < MaxChecksPerType || group.Settings.RejectsChangedPayloads;
     }
 
     /// <summary>Verifies a payload.</summary>
@@ -55,10 +55,10 @@ internal sealed class RoundTripCheck(EntityGroups groups, ILoggingAdapter log, b
             return;
         }
 
-        groups.Metrics.RecordChangedPayload(Kind);
+        group.Metrics.RecordChangedPayload(Kind);
         var reason = $"'{type}{change}. Bind the type to a serializer that keeps it, or remove the member's initial value "
             + $"(docs/guide/entities.md, Serialization); {serializer.GetType().Name} wrote it";
-        if (groups.Settings.RejectsChangedPayloads)
+        if (group.Settings.RejectsChangedPayloads)
         {
             throw new RaftPersistenceException($"The {Kind} would not be recovered as it was written: {reason}.");
         }

@@ -63,9 +63,6 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     /// <summary>The persistence ID; null if the request has no events and only carries <c>DeferAsync</c> handlers.</summary>
     public string? Entity { get; set; }
 
-    /// <summary>The index of the entity's group in <see cref="EntityGroups.All"/>.</summary>
-    public int GroupIndex { get; set; }
-
     /// <summary>The first sequence number, including rejected events; 0 if there is no event.</summary>
     public long FirstNumber { get; }
 

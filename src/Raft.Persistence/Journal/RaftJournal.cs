@@ -18,7 +18,7 @@ internal sealed class RaftJournal : WriteJournalBase
 {
     private const string WriteDispatcher = "akka.persistence.journal.raft.write-dispatcher";
 
-    private readonly EntityGroups _groups = RaftPersistence.Get(Context.System).Groups;
+    private readonly EntityClient _group = RaftPersistence.Get(Context.System).Group;
     private readonly IActorRef _self = Context.Self;
     private readonly IActorRef _writes;
     private readonly EntityPayloadSerializer _payloads;
@@ -29,10 +29,10 @@ internal sealed class RaftJournal : WriteJournalBase
     {
         var system = Context.System;
         _payloads = new EntityPayloadSerializer(
-            system, config, new RoundTripCheck(_groups, Context.GetLogger(), isSnapshot: false));
+            system, config, new RoundTripCheck(_group, Context.GetLogger(), isSnapshot: false));
         _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
         _writes = Context.ActorOf(
-            Props.Create<WriteActor>(_groups).WithDeploy(Deploy.Local).WithDispatcher(WriteDispatcher), "writes");
+            Props.Create<WriteActor>(_group).WithDeploy(Deploy.Local).WithDispatcher(WriteDispatcher), "writes");
         _eventStream = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
     }
 
@@ -41,7 +41,7 @@ internal sealed class RaftJournal : WriteJournalBase
         switch (message)
         {
             case WriteMessages write:
-                Submit(new PendingEntityWrite(write, _encode, _groups.Settings.MaxWriteBytes, _groups.Now));
+                Submit(new PendingEntityWrite(write, _encode, _group.Settings.MaxWriteBytes, _group.Now));
                 return true;
             case ReplayMessages replay:
                 _ = RecoverAsync(replay);
@@ -50,7 +50,7 @@ internal sealed class RaftJournal : WriteJournalBase
                 _ = DeleteAsync(delete);
                 return true;
             case CheckJournalHealth check:
-                _groups.CheckAsync(check.CancellationToken)
+                _group.CheckAsync(check.CancellationToken)
                     .PipeTo(Sender, Self, static health => new JournalHealthCheckResponse(health));
                 return true;
             default:
@@ -83,7 +83,7 @@ internal sealed class RaftJournal : WriteJournalBase
     private async Task RecoverAsync(ReplayMessages replay)
     {
         var actor = replay.PersistentActor;
-        var startedAt = _groups.Now;
+        var startedAt = _group.Now;
         try
         {
             // Wait for the previous incarnation's writes. If one were applied after the read, the group would refuse the new
@@ -91,14 +91,14 @@ internal sealed class RaftJournal : WriteJournalBase
             await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var highest = await ReplayAsync(replay).ConfigureAwait(false);
             _writes.Tell(new Recovered(actor, replay.PersistenceId, replay.FromSequenceNr - 1, highest), _self);
-            _groups.Unstored.Remove(actor);
-            _groups.Metrics.RecordRecovery(_groups.Now - startedAt);
+            _group.Unstored.Remove(actor);
+            _group.Metrics.RecordRecovery(_group.Now - startedAt);
             actor.Tell(new RecoverySuccess(highest), _self);
             _eventStream?.Publish(replay);
         }
         catch (Exception failure)
         {
-            _groups.Metrics.RecordFailure("recovery");
+            _group.Metrics.RecordFailure("recovery");
             actor.Tell(new ReplayMessagesFailure(failure), _self);
         }
     }
@@ -109,10 +109,9 @@ internal sealed class RaftJournal : WriteJournalBase
     /// </summary>
     private async Task<long> ReplayAsync(ReplayMessages replay)
     {
-        var group = _groups.For(replay.PersistenceId);
         var read = new ReadHistory(
-            replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _groups.Settings.PageBytes);
-        var page = await group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+            replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _group.Settings.PageBytes);
+        var page = await _group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
         if (await HasMissedSnapshotAsync(replay, page).ConfigureAwait(false))
         {
             throw DeletedDuringRecovery(read, page);
@@ -137,7 +136,7 @@ internal sealed class RaftJournal : WriteJournalBase
                 To = Math.Min(read.To, highest),
                 MaxCount = read.MaxCount - page.Events.Length,
             };
-            page = await group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+            page = await _group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
             if (page.DeletedTo >= read.From)
             {
                 throw DeletedDuringRecovery(read, page);
@@ -151,9 +150,9 @@ internal sealed class RaftJournal : WriteJournalBase
     /// error, because entities may delete events without a snapshot.
     /// </summary>
     private async Task<bool> HasMissedSnapshotAsync(ReplayMessages replay, HistoryPage first) =>
-        _groups.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
+        _group.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
         && first.DeletedTo >= replay.FromSequenceNr
-        && await _groups.For(newer.Entity).ReadAsync<EntityResult>(newer).ConfigureAwait(false) is SnapshotPart;
+        && await _group.ReadAsync<EntityResult>(newer).ConfigureAwait(false) is SnapshotPart;
 
     private static RaftPersistenceException DeletedDuringRecovery(ReadHistory read, HistoryPage page) =>
         new($"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Restart the actor.");
@@ -161,19 +160,18 @@ internal sealed class RaftJournal : WriteJournalBase
     private async Task DeleteAsync(DeleteMessagesTo delete)
     {
         var entity = delete.PersistenceId;
-        var deadline = _groups.Now + _groups.Settings.WriteTimeout;
+        var deadline = _group.Now + _group.Settings.WriteTimeout;
         try
         {
             await AwaitWritesAsync(entity).ConfigureAwait(false);
 
             // Cap the deletion at the highest stored sequence number. Otherwise a delayed duplicate could delete events that
             // are written later.
-            var group = _groups.For(entity);
-            var state = await group.ReadAsync<EntityState>(new ReadEntity(entity), deadline).ConfigureAwait(false);
+            var state = await _group.ReadAsync<EntityState>(new ReadEntity(entity), deadline).ConfigureAwait(false);
             var to = Math.Min(delete.ToSequenceNr, state.Highest);
             if (to > state.DeletedTo)
             {
-                await group.ApplyAsync<EntityState>(new DeleteEvents(entity, to), deadline).ConfigureAwait(false);
+                await _group.ApplyAsync<EntityState>(new DeleteEvents(entity, to), deadline).ConfigureAwait(false);
             }
 
             delete.PersistentActor.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr), _self);
@@ -181,7 +179,7 @@ internal sealed class RaftJournal : WriteJournalBase
         }
         catch (RaftPersistenceException failure)
         {
-            _groups.Metrics.RecordFailure("deletion");
+            _group.Metrics.RecordFailure("deletion");
             delete.PersistentActor.Tell(new DeleteMessagesFailure(failure, delete.ToSequenceNr), _self);
         }
     }

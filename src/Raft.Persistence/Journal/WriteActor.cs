@@ -17,22 +17,24 @@ internal sealed record Recovered(IActorRef Actor, string Entity, long SnapshotNu
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Batches writes, sends them to their groups and responds to the persistent actors. Each entity has one write in flight at a
-/// time. Whenever a group is below its limit of batches in flight, all its ready writes are sent as one command, so a lone write
+/// Batches writes, sends them to the group and responds to the persistent actors. Each entity has one write in flight at a
+/// time. Whenever the actor is below its limit of batches in flight, all ready writes are sent as one command, so a lone write
 /// goes out immediately and concurrent writes share a commit. The actor runs no application code, because it runs on the thread
 /// that delivers a response, which must not block.
 /// </summary>
-internal sealed class WriteActor(EntityGroups groups) : UntypedActor
+internal sealed class WriteActor(EntityClient group) : UntypedActor
 {
-    private readonly EntitySettings _settings = groups.Settings;
+    private readonly EntitySettings _settings = group.Settings;
     private readonly IncarnationTracker _incarnations = new();
     private readonly ActorPath _name = ResponseRef.GetClientPath(Context.Self, "entities");
 
     // For each entity with a write in flight, the work queued behind that write; null if there is none.
     private readonly Dictionary<string, Queue<object>?> _entityQueues = [];
     private readonly Dictionary<IActorRef, PendingEntityWrite> _latest = new(ReferenceEqualityComparer.Instance);
-    private readonly GroupPipeline[] _pipelines = [.. groups.All.Select(static group => new GroupPipeline(group))];
-    private readonly WaitingBytes _waiting = new(groups);
+    private readonly Queue<PendingEntityWrite> _ready = new();
+    private int _availableBatches = group.Settings.MaxBatchesInFlight;
+    private bool _isFlushDue;
+    private long _waitingBytes;
 
     protected override void OnReceive(object message)
     {
@@ -41,13 +43,13 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
             case PendingEntityWrite write:
                 OnWrite(write);
                 break;
-            case Flush flush:
-                OnFlush(flush.Pipeline);
+            case Flush:
+                OnFlush();
                 break;
             case ReplyReceived { Request: SentBatch sent } reply:
-                sent.Pipeline.AvailableBatches++;
+                _availableBatches++;
                 OnResponse(sent.Writes, reply.Response);
-                FlushSoon(sent.Pipeline);
+                FlushSoon();
                 break;
             case AwaitWrites wait:
                 StartOrEnqueue(wait.Entity, wait);
@@ -68,8 +70,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         // overtake the actor's earlier events.
         write.Entity ??= _latest.GetValueOrDefault(write.Actor)?.Entity ?? string.Empty;
         _latest[write.Actor] = write;
-        write.GroupIndex = groups.IndexOf(write.Entity);
-        _waiting.Add(write.GroupIndex, write.Bytes);
+        _waitingBytes += write.Bytes;
         StartOrEnqueue(write.Entity, write);
     }
 
@@ -96,10 +97,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
         write.After = _incarnations.LastStoredNumberOf(write);
         var failure = _incarnations.EarlierFailureOf(write)
-            ?? (write.Bytes > 0 && _waiting.ExceedsLimit(write.GroupIndex)
-                ? FailureOf(
-                    write,
-                    $"{_waiting.Of(write.GroupIndex)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
+            ?? (write.Bytes > 0 && _waitingBytes > _settings.MaxWaitingBytes
+                ? FailureOf(write, $"{_waitingBytes} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
                 : null);
         if (failure is null && write.NextChunk())
         {
@@ -113,46 +112,45 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void EnqueueReady(PendingEntityWrite write)
     {
-        var pipeline = _pipelines[write.GroupIndex];
-        pipeline.Ready.Enqueue(write);
-        FlushSoon(pipeline);
+        _ready.Enqueue(write);
+        FlushSoon();
     }
 
-    private void FlushSoon(GroupPipeline pipeline)
+    private void FlushSoon()
     {
-        if (pipeline is { IsFlushDue: false, AvailableBatches: > 0, Ready.Count: > 0 })
+        if (!_isFlushDue && _availableBatches > 0 && _ready.Count > 0)
         {
             // The flush is queued behind the writes that are already in the mailbox, so they share one command.
-            pipeline.IsFlushDue = true;
-            Self.Tell(new Flush(pipeline));
+            _isFlushDue = true;
+            Self.Tell(new Flush());
         }
     }
 
-    private void OnFlush(GroupPipeline pipeline)
+    private void OnFlush()
     {
-        pipeline.IsFlushDue = false;
-        while (pipeline.AvailableBatches > 0 && DequeueBatch(pipeline.Ready) is { Count: > 0 } writes)
+        _isFlushDue = false;
+        while (_availableBatches > 0 && DequeueBatch() is { Count: > 0 } writes)
         {
             // Use the oldest write's deadline for the batch; newer writes are retried if it passes. Wait at least
             // resend-after, so that writes with slightly different deadlines do not each cause a retry.
-            var remaining = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - groups.Now;
-            pipeline.AvailableBatches--;
-            groups.Metrics.RecordCommand();
-            pipeline.Group.Send(
+            var remaining = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - group.Now;
+            _availableBatches--;
+            group.Metrics.RecordCommand();
+            group.Send(
                 new AppendEvents([.. writes.Select(static write => write.Chunk)]),
                 remaining > _settings.ResendAfter ? remaining : _settings.ResendAfter,
-                new ResponseRef(Self, new SentBatch(pipeline, writes), _name));
+                new ResponseRef(Self, new SentBatch(writes), _name));
         }
     }
 
-    private List<PendingEntityWrite> DequeueBatch(Queue<PendingEntityWrite> ready)
+    private List<PendingEntityWrite> DequeueBatch()
     {
         var writes = new List<PendingEntityWrite>();
         var remainingBytes = _settings.MaxWriteBytes;
-        var now = groups.Now;
-        while (ready.TryPeek(out var write) && write.ChunkSize <= remainingBytes)
+        var now = group.Now;
+        while (_ready.TryPeek(out var write) && write.ChunkSize <= remainingBytes)
         {
-            ready.Dequeue();
+            _ready.Dequeue();
             if (now - write.Arrival >= _settings.WriteTimeout)
             {
                 Complete(
@@ -195,7 +193,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     private void OnFailure(PendingEntityWrite write, RaftFailure failure)
     {
         write.Outcome = failure.Outcome == RaftOutcome.NotDone ? write.Outcome : RaftOutcome.Unknown;
-        if (failure is DeadlineExceeded && groups.Now - write.Arrival < _settings.WriteTimeout)
+        if (failure is DeadlineExceeded && group.Now - write.Arrival < _settings.WriteTimeout)
         {
             EnqueueReady(write);
         }
@@ -246,7 +244,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void Respond(PendingEntityWrite write, RaftPersistenceException? failure)
     {
-        _waiting.Add(write.GroupIndex, -write.Bytes);
+        _waitingBytes -= write.Bytes;
         if (_latest.GetValueOrDefault(write.Actor) == write)
         {
             _latest.Remove(write.Actor);
@@ -262,8 +260,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
             _incarnations.RecordSequenceNumber(write.Actor, write.Entity!, write.LastNumber, write.After);
         }
 
-        groups.Metrics.RecordWrite(groups.Now - write.Arrival);
-        write.Respond(failure, Context.Parent, groups.Metrics);
+        group.Metrics.RecordWrite(group.Now - write.Arrival);
+        write.Respond(failure, Context.Parent, group.Metrics);
     }
 
     private void TrackUnstored(PendingEntityWrite write)
@@ -277,37 +275,22 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
         if (write.LastNumber > write.After)
         {
-            groups.Unstored.Record(write.Actor, write.Entity!, write.After);
+            group.Unstored.Record(write.Actor, write.Entity!, write.After);
         }
         else
         {
-            groups.Unstored.Remove(write.Actor);
+            group.Unstored.Remove(write.Actor);
         }
     }
 
     private RaftPersistenceException FailureOf(PendingEntityWrite write, string reason) =>
         new(
-            $"Group {groups.All[write.GroupIndex].Name} "
+            $"Group {group.Name} "
                 + $"{(write.Outcome == RaftOutcome.NotDone ? "has not" : "may or may not have")} stored "
                 + $"the events of '{write.Entity}' after {write.After}: {reason}.",
             write.Outcome);
 
-    /// <summary>
-    /// The ready writes of one group, and its remaining budget of batches in flight. Each group has its own, so that an
-    /// unavailable group does not block the others.
-    /// </summary>
-    private sealed class GroupPipeline(EntityClient group)
-    {
-        public EntityClient Group => group;
+    private sealed record Flush : INoSerializationVerificationNeeded;
 
-        public Queue<PendingEntityWrite> Ready { get; } = new();
-
-        public int AvailableBatches { get; set; } = group.Settings.MaxBatchesInFlight;
-
-        public bool IsFlushDue { get; set; }
-    }
-
-    private sealed record Flush(GroupPipeline Pipeline) : INoSerializationVerificationNeeded;
-
-    private sealed record SentBatch(GroupPipeline Pipeline, List<PendingEntityWrite> Writes);
+    private sealed record SentBatch(List<PendingEntityWrite> Writes);
 }

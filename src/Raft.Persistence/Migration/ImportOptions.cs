@@ -73,9 +73,8 @@ public sealed record ImportProgress(ImportPhase Phase, long Done, long Total, lo
 /// <param name="Events">The number of events that this run copied.</param>
 /// <param name="Snapshots">The number of snapshots that this run copied.</param>
 /// <param name="LastOffset">
-/// The offset of the last imported event: a <see cref="Sequence"/>, or a <see cref="RaftOffset"/> with partitions. A
-/// projection that has read the whole source can resume from it, unless <see cref="ImportOptions.AllowOverlappingOffsets"/>
-/// was needed.
+/// The offset of the last imported event, as a <see cref="Sequence"/>. A projection that has read the whole source can resume
+/// from it, unless <see cref="ImportOptions.AllowOverlappingOffsets"/> was needed.
 /// </param>
 public sealed record ImportReport(
     long Copied, long Unchanged, long WrittenOn, long Stale, long Events, long Snapshots, Offset LastOffset)

@@ -14,7 +14,7 @@ internal sealed class ImportRun
     private readonly ImportOptions _options;
     private readonly CancellationToken _cancellationToken;
     private readonly OpenSource[] _sources;
-    private readonly EntityGroups _target;
+    private readonly EntityClient _target;
     private readonly ILoggingAdapter _logger;
     private readonly ImportTracker _tracker;
     private readonly long[] _outcomes = new long[Enum.GetValues<ImportOutcome>().Length];
@@ -29,7 +29,7 @@ internal sealed class ImportRun
         _options = options;
         _cancellationToken = cancellationToken;
         _sources = [.. sources.Select(source => new OpenSource(source, source.Open(application, options.Timeout)))];
-        _target = RaftPersistence.Get(application).Groups;
+        _target = RaftPersistence.Get(application).Group;
         _logger = Logging.GetLogger(application, typeof(JournalImport));
         _tracker = new ImportTracker(_logger, options.Progress);
     }
@@ -135,13 +135,10 @@ internal sealed class ImportRun
     {
         await ImportedOffsets.StartRangeAsync(
             _target, [.. _sources.Select(static source => source.Range)], _options, _cancellationToken).ConfigureAwait(false);
-        var guards = _target.All.ToDictionary(
-            static group => group,
-            group => new Lazy<Task<bool>>(() => ImportedOffsets.MayAppendAsync(group, _options, _cancellationToken)));
+        var mayAppend = new Lazy<Task<bool>>(() => ImportedOffsets.MayAppendAsync(_target, _options, _cancellationToken));
         await ForEachOwnedAsync(async (source, entity, stop) =>
         {
-            var group = _target.For(entity);
-            var outcome = await new EntityImport(source, group, entity, _tracker, stop).RunAsync(guards[group])
+            var outcome = await new EntityImport(source, _target, entity, _tracker, stop).RunAsync(mayAppend)
                 .ConfigureAwait(false);
             Interlocked.Increment(ref _outcomes[(int)outcome]);
             if (outcome == ImportOutcome.Conflict)
@@ -167,7 +164,7 @@ internal sealed class ImportRun
     {
         await ForEachOwnedAsync(async (source, entity, stop) =>
         {
-            var verification = new EntityVerification(source, _target.For(entity), entity, stop);
+            var verification = new EntityVerification(source, _target, entity, stop);
             if (await verification.RunAsync().ConfigureAwait(false))
             {
                 _stale.Add($"'{entity}'");
@@ -215,12 +212,8 @@ internal sealed class ImportRun
         return end;
     }
 
-    private async Task<Offset> FindEndAsync()
-    {
-        var last = await Task.WhenAll(_target.All.Select(group => ImportedOffsets.FindEndAsync(group, _cancellationToken)))
-            .ConfigureAwait(false);
-        return _target.Partitions is null ? Offset.Sequence(last[0]) : new RaftOffset(last);
-    }
+    private async Task<Offset> FindEndAsync() =>
+        Offset.Sequence(await ImportedOffsets.FindEndAsync(_target, _cancellationToken).ConfigureAwait(false));
 
     /// <summary>
     /// Processes the entities of all sources. Each source that shares a snapshot store lists all of the store's entities; the

@@ -79,17 +79,14 @@ public sealed class ImportSource
     }
 
     /// <summary>
-    /// Reads another Raft journal, for example to change the number of partitions. Payloads are copied as bytes, so only
-    /// projections need the application's types.
+    /// Reads another Raft journal. Payloads are copied as bytes, so only projections need the application's types.
     /// </summary>
-    /// <param name="store">
-    /// The client of the group or partitions. Their <c>max-command-bytes</c> must not exceed the target's.
-    /// </param>
+    /// <param name="store">The client of the group, whose <c>max-command-bytes</c> must not exceed the target's.</param>
     /// <returns>The source.</returns>
     public static ImportSource Raft(EntityStore store)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return new((_, _) => new SourceGroups(store.Groups));
+        return new((_, _) => new SourceGroup(store.Group));
     }
 
     /// <summary>Restricts the import to some of this source's entities.</summary>

@@ -9,31 +9,27 @@ internal static class ImportedOffsets
     private const int EventsPerStep = 64;
 
     /// <summary>
-    /// Sets the starting offset of each empty target group to the start of the next <see cref="ImportRange"/>, so that its
+    /// Sets the starting offset of an empty target group to the start of the next <see cref="ImportRange"/>, so that its
     /// offsets never overlap those of a source.
     /// </summary>
     public static async Task StartRangeAsync(
-        EntityGroups target, long[] sourceRanges, ImportOptions options, CancellationToken cancellationToken)
+        EntityClient target, long[] sourceRanges, ImportOptions options, CancellationToken cancellationToken)
     {
         // The servers may be starting together with this process.
-        var deadline = target.Now + options.Timeout;
-        var empty = new List<EntityClient>();
-        foreach (var group in target.All)
+        var statistics = await ReadStatisticsAsync(target.Now + options.Timeout).ConfigureAwait(false);
+        if (statistics is not { Entities: 0, LastPosition: 0, Changes: 0 })
         {
-            var statistics = await ReadStatisticsAsync(group, deadline).ConfigureAwait(false);
-            if (statistics is { Entities: 0, LastPosition: 0, Changes: 0 })
-            {
-                empty.Add(group);
-            }
-            else if (!options.AllowOverlappingOffsets && sourceRanges.Contains(ImportRange.Of(statistics.LastPosition)))
+            if (!options.AllowOverlappingOffsets && sourceRanges.Contains(ImportRange.Of(statistics.LastPosition)))
             {
                 throw new RaftPersistenceException(
-                    $"Group {group.Name} already has {statistics.Entities} entities "
+                    $"Group {target.Name} already has {statistics.Entities} entities "
                     + $"and offsets up to {statistics.LastPosition}, which a query could not distinguish "
                     + "from the source's offsets. Import into new servers, before any persistent actor starts. Or "
                     + $"set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection "
                     + "yourself.");
             }
+
+            return;
         }
 
         // Restoring an empty backup sets the last position.
@@ -41,26 +37,21 @@ internal static class ImportedOffsets
         {
             IsImport = true,
         };
-        await Task.WhenAll(empty.Select(StartAsync)).ConfigureAwait(false);
-
-        Task<EntityStatistics> ReadStatisticsAsync(EntityClient group, TimeSpan? end) =>
-            group.ReadAsync<EntityStatistics>(new ReadStatistics(), end, cancellationToken);
-
-        async Task StartAsync(EntityClient group)
+        try
         {
-            try
+            await target.ApplyAsync<RestoreProgress>(start, null, cancellationToken).ConfigureAwait(false);
+        }
+        catch (RaftPersistenceException)
+        {
+            // The group refuses the command if a concurrent run has started the range first.
+            if ((await ReadStatisticsAsync(null).ConfigureAwait(false)).LastPosition < start.EndPosition)
             {
-                await group.ApplyAsync<RestoreProgress>(start, null, cancellationToken).ConfigureAwait(false);
-            }
-            catch (RaftPersistenceException)
-            {
-                // The group refuses the command if a concurrent run has started the range first.
-                if ((await ReadStatisticsAsync(group, null).ConfigureAwait(false)).LastPosition < start.EndPosition)
-                {
-                    throw;
-                }
+                throw;
             }
         }
+
+        Task<EntityStatistics> ReadStatisticsAsync(TimeSpan? deadline) =>
+            target.ReadAsync<EntityStatistics>(new ReadStatistics(), deadline, cancellationToken);
     }
 
     /// <summary>

@@ -13,7 +13,7 @@ internal sealed class ProjectionCarryOver(
     ActorSystem application, StoredProjection projection, OpenSource source, Offset end, CancellationToken cancellationToken)
 {
     private readonly string _id = projection.PersistenceId;
-    private readonly EntityClient _group = RaftPersistence.Get(application).Groups.For(projection.PersistenceId);
+    private readonly EntityClient _group = RaftPersistence.Get(application).Group;
     private readonly EntityPayloadSerializer _events =
         new(application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
     private readonly EntityPayloadSerializer _snapshots =
@@ -62,12 +62,7 @@ internal sealed class ProjectionCarryOver(
         }
     }
 
-    private static long RangeOf(Offset offset) => ImportRange.Of(offset switch
-    {
-        Sequence sequence => sequence.Value,
-        RaftOffset partitions => partitions.Positions.Max(),
-        _ => 0,
-    });
+    private static long RangeOf(Offset offset) => ImportRange.Of(offset is Sequence sequence ? sequence.Value : 0);
 
     /// <summary>Returns the checkpoint to replace; null if the projection already has an offset of the target.</summary>
     private async Task<Checkpoint?> FindUnmovedAsync()

@@ -18,9 +18,8 @@ namespace Raft.Persistence;
 /// </summary>
 /// <remarks>
 /// An offset is a <see cref="Sequence"/>: the event's position among all events. It is identical on all servers and never
-/// changes, and no event ever appears below an offset that has already been read. With partitions, the all-events and by-tag
-/// queries use <see cref="RaftOffset"/> instead, and events are ordered only within each partition. Timestamps are UTC ticks
-/// from the writer's clock.
+/// changes, and no event ever appears below an offset that has already been read. Timestamps are UTC ticks from the writer's
+/// clock.
 /// <para>While the group is unavailable, a live query waits, and a current query fails with a
 /// <see cref="RaftPersistenceException"/> after <c>read-timeout</c>. A running query also fails with that exception if its
 /// group is restored from a backup: at its next page, or within ten times <c>resend-after</c> (10 s in total by default) of
@@ -41,38 +40,18 @@ public sealed class RaftReadJournal :
     /// <summary>The plugin ID of this read journal, for <c>ReadJournalFor</c>.</summary>
     public const string Identifier = "akka.persistence.query.journal.raft";
 
-    private readonly EntityGroups _groups;
+    private readonly EntityClient _group;
     private readonly ILoggingAdapter _logger;
     private readonly EntityPayloadSerializer _payloads;
     private readonly EventAdapters _adapters;
 
-    // The single group whose events and persistence IDs this instance reads, or null to read all partitions.
-    private readonly EntityClient? _singleGroup;
-
     internal RaftReadJournal(ActorSystem system, Config config)
     {
-        _groups = RaftPersistence.Get(system).Groups;
+        _group = RaftPersistence.Get(system).Group;
         _logger = Logging.GetLogger(system, typeof(RaftReadJournal));
         _payloads = new EntityPayloadSerializer(system);
         _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(config.GetString("write-plugin"));
-        _singleGroup = _groups.Partitions is null ? _groups.All[0] : null;
     }
-
-    private RaftReadJournal(RaftReadJournal all, EntityClient only)
-    {
-        _groups = all._groups;
-        _logger = all._logger;
-        _payloads = all._payloads;
-        _adapters = all._adapters;
-        _singleGroup = only;
-    }
-
-    /// <summary>Creates one read journal per partition, so that projections can process partitions in parallel.</summary>
-    /// <returns>
-    /// The read journals in partition order, or a single one if the journal is not partitioned. Their by-tag, all-events and
-    /// persistence ID queries cover only their own partition and use <see cref="Sequence"/> offsets.
-    /// </returns>
-    public IReadOnlyList<RaftReadJournal> ByPartition() => [.. _groups.All.Select(group => new RaftReadJournal(this, group))];
 
     /// <summary>
     /// Streams an entity's stored and future events. The stream completes when the entity reaches
@@ -111,8 +90,7 @@ public sealed class RaftReadJournal :
     /// <summary>Streams all stored and future events, in the order in which they were stored.</summary>
     /// <param name="offset">
     /// <see cref="NoOffset"/>, <see cref="FromEnd"/>, or the <see cref="Sequence"/> to start after (exclusive). The stream
-    /// fails if the group never issued that offset. With partitions, pass <see cref="NoOffset"/> or a
-    /// <see cref="RaftOffset"/>.
+    /// fails if the group never issued that offset.
     /// </param>
     /// <exception cref="ArgumentException">The offset's type is not supported.</exception>
     public Source<EventEnvelope, NotUsed> AllEvents(Offset offset) => Events(isLive: true, null, offset);
@@ -137,72 +115,32 @@ public sealed class RaftReadJournal :
     private static Source<T, NotUsed> SourceOf<TPage, T>(Func<IAsyncEnumerable<TPage>> pages, Func<TPage, IEnumerable<T>> open) =>
         Source.From(pages).SelectMany(open).Buffer(1, OverflowStrategy.Backpressure);
 
-    private static Source<T, NotUsed> Merged<T>(IEnumerable<Source<T, NotUsed>> sources) => sources.ToArray() switch
-    {
-        [var only] => only,
-        var all => Source.Combine(all[0], all[1], static count => new Merge<T>(count), all[2..]),
-    };
+    private PageReader CreateReader(bool isLive) => new(_group, _logger, isLive);
 
-    private PageReader ReaderOf(EntityClient group, bool isLive) => new(group, _logger, isLive);
-
-    private Source<string, NotUsed> Ids(bool isLive) => Merged((_singleGroup is null ? _groups.All : [_singleGroup])
-        .Select(group => SourceOf(() => ReaderOf(group, isLive).EntitiesAsync(), static page => page)));
+    private Source<string, NotUsed> Ids(bool isLive) => SourceOf(() => CreateReader(isLive).EntitiesAsync(), static page => page);
 
     private Source<EventEnvelope, NotUsed> History(bool isLive, string persistenceId, long from, long to)
     {
         ArgumentException.ThrowIfNullOrEmpty(persistenceId);
         return SourceOf(
-            () => ReaderOf(_groups.For(persistenceId), isLive).HistoryAsync(persistenceId, from, to),
+            () => CreateReader(isLive).HistoryAsync(persistenceId, from, to),
             page => page.SelectMany(EnvelopesOf));
     }
 
     private Source<EventEnvelope, NotUsed> Events(bool isLive, string? tag, Offset? offset)
     {
-        if (_singleGroup is null)
-        {
-            return EventsOfPartitions(isLive, tag, PositionsOf(offset));
-        }
-
         if (offset is null or NoOffset or Sequence or FromEnd)
         {
-            return SourceOf(() => ReaderOf(_singleGroup, isLive).EventsAsync(tag, offset), page => page.SelectMany(EnvelopesOf));
+            return SourceOf(() => CreateReader(isLive).EventsAsync(tag, offset), page => page.SelectMany(EnvelopesOf));
         }
 
         throw new ArgumentException(
             $"The offset is a {offset.GetType().Name}; use NoOffset, Sequence or FromEnd.", nameof(offset));
     }
 
-    private IReadOnlyList<long> PositionsOf(Offset? offset) => offset switch
+    private IEnumerable<EventEnvelope> EnvelopesOf(StoredEvent stored)
     {
-        null or NoOffset or Sequence { Value: <= 0 } => new long[_groups.All.Length],
-        RaftOffset { Positions: var positions } when positions.Count == _groups.All.Length => positions,
-        _ => throw new ArgumentException(
-            $"The offset '{offset}' ({offset.GetType().Name}) is not valid for {_groups.All.Length} partitions; use NoOffset "
-            + $"or a {nameof(RaftOffset)} with one position per partition, or query each partition through "
-            + $"{nameof(ByPartition)}().",
-            nameof(offset)),
-    };
-
-    // The RaftOffset is computed after the partitions' streams are merged, so it covers exactly the events emitted so far.
-    private Source<EventEnvelope, NotUsed> EventsOfPartitions(bool isLive, string? tag, IReadOnlyList<long> after) =>
-        Merged(_groups.All.Select((group, partition) => SourceOf(
-            () => ReaderOf(group, isLive).EventsAsync(tag, new Sequence(after[partition])),
-            page => page.Select(stored => (Partition: partition, Event: stored)))))
-        .StatefulSelectMany<(int Partition, StoredEvent Event), EventEnvelope, NotUsed>(() =>
-        {
-            long[] reached = [.. after];
-            return next =>
-            {
-                reached[next.Partition] = next.Event.Position;
-                return EnvelopesOf(next.Event, new RaftOffset(reached));
-            };
-        })
-        .Buffer(1, OverflowStrategy.Backpressure);
-
-    private IEnumerable<EventEnvelope> EnvelopesOf(StoredEvent stored) => EnvelopesOf(stored, new Sequence(stored.Position));
-
-    private IEnumerable<EventEnvelope> EnvelopesOf(StoredEvent stored, Offset offset)
-    {
+        var offset = new Sequence(stored.Position);
         var read = _payloads.Read(stored);
         return _adapters.Get(read.Payload.GetType()).FromJournal(read.Payload, read.Manifest).Events.Select(adapted =>
             new EventEnvelope(offset, stored.Entity, read.SequenceNr, adapted, read.Timestamp, [.. stored.Data.Tags]));

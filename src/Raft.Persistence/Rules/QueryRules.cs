@@ -54,7 +54,7 @@ internal static class QueryRules
         }
 
         return new(
-            $"offset {offset} belongs to events that were lost when the group was restored from a backup, recovered, reset or "
+            $"offset {offset} belongs to events that were lost when the group was restored from a backup, recovered or "
             + $"replaced. Rebuild the projection, or undo what it processed after offset {gap.After} and resume from its last "
             + "remaining event");
     }

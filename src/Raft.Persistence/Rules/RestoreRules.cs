@@ -39,7 +39,7 @@ internal static class RestoreRules
             return new NotAccepted(problem);
         }
 
-        // A partition that was reset has skipped all offsets, but the backup's events keep theirs.
+        // A new group's first epoch has skipped all earlier offsets, but the backup's events keep theirs.
         store.Totals = totals with { Gaps = default, TermGap = new TermGap(term, default) };
         StoreItems(store, items);
         store.Totals = store.Totals with

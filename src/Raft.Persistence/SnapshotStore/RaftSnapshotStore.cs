@@ -14,22 +14,23 @@ namespace Raft.Persistence.SnapshotStore;
 /// </summary>
 internal sealed class RaftSnapshotStore : UntypedActor
 {
-    private readonly EntityGroups _groups = RaftPersistence.Get(Context.System).Groups;
+    private readonly EntityClient _group = RaftPersistence.Get(Context.System).Group;
     private readonly bool _publishes = Context.System.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands");
     private readonly EntityPayloadSerializer _payloads;
+    private readonly SnapshotClient _snapshots;
 
     // One queue per entity. The request at the head of each queue is in progress.
     private readonly Dictionary<string, Queue<Work>> _queues = [];
-    private readonly WaitingBytes _waiting;
+    private long _waitingBytes;
 
     public RaftSnapshotStore(Config config)
     {
         _payloads = new EntityPayloadSerializer(
-            Context.System, config, new RoundTripCheck(_groups, Context.GetLogger(), isSnapshot: true));
-        _waiting = new WaitingBytes(_groups);
+            Context.System, config, new RoundTripCheck(_group, Context.GetLogger(), isSnapshot: true));
+        _snapshots = new SnapshotClient(_group);
     }
 
-    private TimeSpan Deadline => _groups.Now + _groups.Settings.WriteTimeout;
+    private TimeSpan Deadline => _group.Now + _group.Settings.WriteTimeout;
 
     protected override void OnReceive(object message)
     {
@@ -59,7 +60,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
                 OnWorkCompleted(completed.Work, completed.Response);
                 break;
             case CheckSnapshotStoreHealth check:
-                _groups.CheckAsync(check.CancellationToken)
+                _group.CheckAsync(check.CancellationToken)
                     .PipeTo(Sender, Self, static health => new SnapshotStoreHealthCheckResponse(health));
                 break;
             default:
@@ -76,8 +77,6 @@ internal sealed class RaftSnapshotStore : UntypedActor
         TicksOf(criteria.MinTimestamp ?? DateTime.MinValue),
         TicksOf(criteria.MaxTimeStamp));
 
-    private SnapshotClient SnapshotsOf(string entity) => new(_groups.For(entity));
-
     private void OnSave(SaveSnapshot save)
     {
         var entity = save.Metadata.PersistenceId;
@@ -86,7 +85,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
         var time = save.Metadata.Timestamp == default ? Context.System.Scheduler.Now.UtcDateTime : save.Metadata.Timestamp;
         try
         {
-            if (_groups.Unstored.IsUnstored(Sender, entity, number))
+            if (_group.Unstored.IsUnstored(Sender, entity, number))
             {
                 throw new RaftPersistenceException(
                     $"The snapshot of '{entity}' has the sequence number {number} of an event that was not stored, so it "
@@ -96,13 +95,12 @@ internal sealed class RaftSnapshotStore : UntypedActor
             // Serialize now rather than when the request is dequeued, because many actors pass a state object that they keep
             // mutating.
             var (serializer, manifest, bytes) = _payloads.Write(save.Snapshot);
-            var partition = _groups.IndexOf(entity);
-            if (_waiting.ExceedsLimit(partition, bytes.Length))
+            if (_waitingBytes + bytes.Length > _group.Settings.MaxWaitingBytes)
             {
                 throw new RaftPersistenceException(
                     $"The snapshot of '{entity}' has {bytes.Length} bytes, "
-                        + $"and {_waiting.Of(partition)} bytes are already queued; "
-                        + $"{EntitySettings.Path}.max-waiting-bytes allows {_groups.Settings.MaxWaitingBytes}.");
+                        + $"and {_waitingBytes} bytes are already queued; "
+                        + $"{EntitySettings.Path}.max-waiting-bytes allows {_group.Settings.MaxWaitingBytes}.");
             }
 
             Enqueue(new Work(entity, Sender, SaveAsync, Failure) { Bytes = bytes.Length });
@@ -110,7 +108,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
             async Task<object> SaveAsync()
             {
                 var header = new SnapshotHeader(number, TicksOf(time), serializer, manifest, 1);
-                await SnapshotsOf(entity).SaveAsync(entity, header, bytes, deadline).ConfigureAwait(false);
+                await _snapshots.SaveAsync(entity, header, bytes, deadline).ConfigureAwait(false);
                 return new SaveSnapshotSuccess(new SnapshotMetadata(entity, number, time));
             }
         }
@@ -130,7 +128,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
         async Task<object> DeleteAsync()
         {
-            await SnapshotsOf(entity).DeleteAsync(entity, range, deadline).ConfigureAwait(false);
+            await _snapshots.DeleteAsync(entity, range, deadline).ConfigureAwait(false);
             eventStream?.Publish(request);
             return success;
         }
@@ -145,7 +143,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
         {
             var loaded = await LoadAsync(load, range).ConfigureAwait(false);
             var newer = range with { MinNumber = (loaded.Snapshot?.Metadata.SequenceNr + 1) ?? range.MinNumber };
-            _groups.Loaded.Record(actor, new FindSnapshot(load.PersistenceId, newer));
+            _group.Loaded.Record(actor, new FindSnapshot(load.PersistenceId, newer));
             return loaded;
         }
     }
@@ -153,7 +151,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
     private async Task<LoadSnapshotResult> LoadAsync(LoadSnapshot load, SnapshotRange range)
     {
         var entity = load.PersistenceId;
-        if (await SnapshotsOf(entity).LoadAsync(entity, range).ConfigureAwait(false) is not var (header, bytes))
+        if (await _snapshots.LoadAsync(entity, range).ConfigureAwait(false) is not var (header, bytes))
         {
             return new LoadSnapshotResult(null, load.ToSequenceNr);
         }
@@ -165,7 +163,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void Enqueue(Work work)
     {
-        _waiting.Add(_groups.IndexOf(work.Entity), work.Bytes);
+        _waitingBytes += work.Bytes;
         if (!_queues.TryGetValue(work.Entity, out var queue))
         {
             _queues[work.Entity] = queue = new Queue<Work>(1);
@@ -177,7 +175,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void OnWorkCompleted(Work work, object response)
     {
-        _waiting.Add(_groups.IndexOf(work.Entity), -work.Bytes);
+        _waitingBytes -= work.Bytes;
         work.ReplyTo.Tell(response);
         var queue = _queues[work.Entity];
         queue.Dequeue();
@@ -199,7 +197,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
         }
         catch (Exception failure)
         {
-            _groups.Metrics.RecordFailure("snapshot");
+            _group.Metrics.RecordFailure("snapshot");
             self.Tell(new WorkCompleted(work, work.Failure(failure)), self);
         }
     }

@@ -24,7 +24,7 @@ public static class TableClientExtensions
 
     /// <summary>
     /// Removes a message from the outbox without delivering it, so that the messages behind it can go on. With TLS, it requires
-    /// <see cref="Role.Operate"/>. In a partitioned group, use the client of the key whose command sent the message.
+    /// <see cref="Role.Operate"/>.
     /// </summary>
     /// <param name="client">The group's client.</param>
     /// <param name="id">The <see cref="OutboxMessage{T}.Id"/>, as the log and the health check <c>outbox</c> report it.</param>

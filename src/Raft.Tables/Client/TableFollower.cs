@@ -83,7 +83,7 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
         var tables = await source.QueryAsync(EffectFormat.TablesQuery, stop).ConfigureAwait(false);
         var watched = new WatchedTable<TKey, TRow>(table, tables.Result, source.FindLocalRelease());
         var loader = new TableLoader(source, table, range);
-        var (start, isStored) = await loader.LoadAsync(stop).ConfigureAwait(false);
+        var start = await loader.LoadAsync(stop).ConfigureAwait(false);
         var loaded = await UpdateAsync(watched, loader.Rows.Values, start.Revision, loader).ConfigureAwait(false);
         _failures = 0;
         if (loaded is not null)
@@ -95,13 +95,6 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
         var reads = source.PollAsync(start.Revision + 1, start.Source, watched.Prefix, wait: null, stop);
         await foreach (var read in reads.ConfigureAwait(false))
         {
-            // The first command may remove a row of the initial state, which then was never stored, and so is no change.
-            if (!isStored && _copy!.Count > 0 && read.Next > start.Revision + 1)
-            {
-                yield break;
-            }
-
-            isStored |= _copy!.Count == 0;
             var relevant = read.Changes.Where(change => range.Contains(change.Key.Span[watched.Prefix.Length..]));
             foreach (var command in relevant.GroupBy(static change => change.Index))
             {

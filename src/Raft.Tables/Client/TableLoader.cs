@@ -19,19 +19,19 @@ internal sealed class TableLoader(IWatchSource source, string table, KeyRange ra
 
     /// <summary>Fills <see cref="Rows"/>, and returns the response with the last page.</summary>
     /// <exception cref="RaftRequestException">A request failed, or the changes between two pages are gone.</exception>
-    public async Task<(ReadResult Response, bool IsStored)> LoadAsync(CancellationToken cancellationToken)
+    public async Task<ReadResult> LoadAsync(CancellationToken cancellationToken)
     {
         var rest = range;
-        (ReadResult Response, bool IsStored)? previous = null;
+        ReadResult? previous = null;
         while (true)
         {
             var query = TablePage.WriteQuery(table, rest, source.PageBytes);
             var response = await source.QueryAsync(query, cancellationToken).ConfigureAwait(false);
             var page = TablePage.Read(response.Result);
-            if (previous is var (before, wasStored))
+            if (previous is { } before)
             {
                 var isSameHistory = response.Source.Continues(before.Source) && response.Revision >= before.Revision;
-                if (!isSameHistory || wasStored != page.IsStored)
+                if (!isSameHistory)
                 {
                     throw new RaftRequestException(new ChangesCompacted(before.Revision));
                 }
@@ -40,12 +40,12 @@ internal sealed class TableLoader(IWatchSource source, string table, KeyRange ra
             }
 
             page.Rows.ForEach(Apply);
-            previous = (response, page.IsStored);
             if (!page.HasMore)
             {
-                return previous.Value;
+                return response;
             }
 
+            previous = response;
             rest = rest.StartingAt([.. page.Rows[^1].Key.Span[_prefix.Length..], 0]);
         }
     }

@@ -18,12 +18,7 @@ internal sealed record DataQuery(DataSubject Subject)
     /// <summary>The HTTP header for a cursor that is too long for a URL, because it contains a long key.</summary>
     public const string CursorHeader = "Raft-Cursor";
 
-    /// <summary>The first of the slots to read, all of which the group must serve. An unpartitioned group has slot 0.</summary>
-    public int FirstSlot { get; init; }
-
-    public int LastSlot { get; init; }
-
-    /// <summary>Where the previous page ended, if it ended in the first slot.</summary>
+    /// <summary>Where the previous page ended; null for the first page.</summary>
     public byte[]? After { get; init; }
 
     public int Limit { get; init; } = 100;

@@ -28,7 +28,7 @@ internal enum LibraryCommandKind
 /// </summary>
 internal static class EffectFormat
 {
-    // Neither JSON nor a slot's envelope starts with these.
+    // JSON never starts with these.
     private const byte FireTimerTag = 0xE1;
     private const byte MaintenanceTag = 0xE4;
     private const byte ListTablesTag = 0xE5;

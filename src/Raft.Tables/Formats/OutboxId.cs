@@ -2,24 +2,23 @@ using System.Globalization;
 
 namespace Raft;
 
-/// <summary>Identifies an outbox message on all replicas, and across replays, restores and slot moves.</summary>
+/// <summary>Identifies an outbox message on all replicas, and across replays and restores.</summary>
 /// <param name="Number">The transaction number of the command that sent the message.</param>
 /// <param name="Position">The number of messages that the command had sent before.</param>
 /// <param name="Timestamp">The command's timestamp.</param>
-/// <param name="Slot">The hash slot, because each slot counts its own transactions; 0 in an unpartitioned group.</param>
-internal readonly record struct OutboxId(long Number, int Position, long Timestamp, int Slot = 0)
+internal readonly record struct OutboxId(long Number, int Position, long Timestamp)
 {
     /// <summary>Parses the output of <see cref="Format"/>. Returns null if the text is malformed.</summary>
+    /// <remarks>The group's name may contain dashes and digits, so the numbers are taken from the end.</remarks>
     public static OutboxId? Parse(string text)
     {
         const NumberStyles Digits = NumberStyles.None;
         var culture = CultureInfo.InvariantCulture;
-        return text.Split('-') is [_, .., var timestampText, var slotText, var numberText, var positionText]
+        return text.Split('-') is [_, .., var timestampText, var numberText, var positionText]
             && long.TryParse(timestampText, Digits, culture, out var timestamp)
-            && int.TryParse(slotText, Digits, culture, out var slot)
             && long.TryParse(numberText, Digits, culture, out var number)
             && int.TryParse(positionText, Digits, culture, out var position)
-                ? new OutboxId(number, position, timestamp, slot)
+                ? new OutboxId(number, position, timestamp)
                 : null;
     }
 
@@ -29,5 +28,5 @@ internal readonly record struct OutboxId(long Number, int Position, long Timesta
         new InvalidRequest($"'{text}' is not the ID of an outbox message; copy one from 'raftctl outbox list'"));
 
     /// <summary>Returns the ID that handlers and operators see.</summary>
-    public string Format(string group) => FormattableString.Invariant($"{group}-{Timestamp}-{Slot}-{Number}-{Position}");
+    public string Format(string group) => FormattableString.Invariant($"{group}-{Timestamp}-{Number}-{Position}");
 }

@@ -22,16 +22,12 @@ internal sealed class CommandText(long firstIndex, long lastIndex)
     /// <summary>Learns the key types in the next block of a state machine's snapshot.</summary>
     public void ObserveBlock(ReadOnlyMemory<byte> block)
     {
-        // A partition has the rows of many slots, and a marker that is shorter than a row's length before each block.
         if (_reader is not { HasEnded: false })
         {
             _reader = RowSnapshot.IsFirstBlock(block.Span) ? new(row => _rows.Observe(row.ToWrite()), install: null) : null;
         }
 
-        if (block.Length >= sizeof(int))
-        {
-            _reader?.Add(block);
-        }
+        _reader?.Add(block);
     }
 
     public string? Describe(LogEntry entry)

@@ -2,17 +2,15 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
 using Raft.Tables.Formats;
-using Raft.Tables.Transactions;
 
 namespace Raft.Tables.Inspection;
 
 /// <summary>Serves the operators' data queries. Commands wait meanwhile, so each query does a limited amount of work.</summary>
-internal sealed class DataInspector(ReplicaContext replica, AppliedState state, ITypedSlots served, RequestLog requests)
+internal sealed class DataInspector(ReplicaContext replica, AppliedState state, TypedStateMachine machine, RequestLog requests)
 {
     private const int MaxPageBytes = 256 * 1024;
     private const int MaxScannedRows = 4096;
     private const int MaxScannedBytes = 4 * 1024 * 1024;
-    private const int MaxSlots = 1024;
 
     private IActorRef HistoryReader => field ??= StartHistoryReader();
 
@@ -23,35 +21,18 @@ internal sealed class DataInspector(ReplicaContext replica, AppliedState state, 
     /// <param name="client">The client.</param>
     public IRaftReply? Run(DataQuery query, LogView log, ReadResult response, IActorRef client)
     {
-        if (query.FirstSlot < 0 || query.FirstSlot > query.LastSlot || query.LastSlot >= MaxSlots)
-        {
-            return new InvalidRequest($"there are no slots {query.FirstSlot} to {query.LastSlot}");
-        }
-
-        var slots = new List<SlotData>();
-        for (var slot = query.FirstSlot; slot <= query.LastSlot; slot++)
-        {
-            var extensions = served.GetExtensions(slot);
-            if (served.FindTarget(extensions.Span) is not { } target)
-            {
-                // A list that omitted the slot would look complete.
-                return new Unavailable($"slot {slot} is moving or not yet served; see 'raftctl partition', and try again");
-            }
-
-            slots.Add(new SlotData(target, extensions, query));
-        }
-
+        var reader = new DataReader(machine, query);
         var page = new PageBuilder(query.Limit, Math.Min(MaxPageBytes, replica.MaxEntryBytes / 2));
         try
         {
             if (query.Subject != DataSubject.History)
             {
-                var result = query.Subject == DataSubject.Summary ? Summarize(slots, query) : Scan(slots, page);
+                var result = query.Subject == DataSubject.Summary ? Summarize(reader) : Scan(reader, page);
                 return response with { Result = result };
             }
 
-            var rows = slots.Select(static slot => slot.FindTracedRow()).OfType<TracedRow>();
-            var scan = new HistoryScan(log, FindStart(query), [.. rows], query.FirstSlot, page);
+            var key = reader.FindPrefix();
+            var scan = new HistoryScan(log, FindStart(query), key, page);
             HistoryReader.Tell(new HistoryRequest(scan, response, client));
             return null;
         }
@@ -61,37 +42,28 @@ internal sealed class DataInspector(ReplicaContext replica, AppliedState state, 
         }
     }
 
-    private byte[] Summarize(List<SlotData> slots, DataQuery query)
-    {
-        // A partition is asked once for each of its ranges of slots, but must count only once.
-        var firstSlot = served.Targets.FirstOrDefault().Slot;
-        var isFirstRange = query.FirstSlot <= firstSlot && firstSlot <= query.LastSlot;
-        var summary = DataSummary.Sum(slots.ConvertAll(slot => slot.Summarize(replica.Settings)));
-        return DataFormat.Write(summary with { Requests = isFirstRange ? requests.Summarize() : [] });
-    }
+    private byte[] Summarize(DataReader reader) =>
+        DataFormat.Write(reader.Summarize(replica.Settings) with { Requests = requests.Summarize() });
 
-    private byte[] Scan(List<SlotData> slots, PageBuilder page)
+    private byte[] Scan(DataReader reader, PageBuilder page)
     {
         // The log's timestamp stays ahead once a leader's clock has been.
         var now = replica.GroupClock.Read(replica.Clock, replica.Settings.MaxClockSkew).Now;
         var clockOffset = Math.Min(now, state.Sessions.Timestamp) - state.Sessions.Time;
         var rows = 0;
         var bytes = 0L;
-        (int Slot, ReadOnlyMemory<byte> Key) last = default;
-        foreach (var slot in slots)
+        ReadOnlyMemory<byte> lastKey = default;
+        foreach (var row in reader.Scan())
         {
-            foreach (var row in slot.Scan())
+            var isExhausted = rows == MaxScannedRows || bytes >= MaxScannedBytes;
+            if (isExhausted || (reader.Describe(row, clockOffset) is { } item && !page.TryAdd(item)))
             {
-                var isExhausted = rows == MaxScannedRows || bytes >= MaxScannedBytes;
-                if (isExhausted || (slot.Describe(row, clockOffset) is { } item && !page.TryAdd(item)))
-                {
-                    return page.Write(new DataCursor(last.Slot, last.Key.ToArray()));
-                }
-
-                rows++;
-                bytes += row.Bytes.Length;
-                last = (slot.Slot, row.Key);
+                return page.Write(lastKey.ToArray());
             }
+
+            rows++;
+            bytes += row.Bytes.Length;
+            lastKey = row.Key;
         }
 
         return page.Write(next: null);

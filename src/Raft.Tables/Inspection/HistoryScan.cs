@@ -4,9 +4,6 @@ using Raft.Tables.Tables;
 
 namespace Raft.Tables.Inspection;
 
-/// <summary>A row, and the start of the extensions of the log entries that belong to its slot.</summary>
-internal sealed record TracedRow(int? Slot, ReadOnlyMemory<byte> Extensions, byte[] Key);
-
 /// <summary>An index in a group's log, and the last transaction that was applied up to it.</summary>
 internal sealed record ChainPosition(string Group, long Index, TransactionId Head);
 
@@ -15,7 +12,11 @@ internal sealed record ChainPosition(string Group, long Index, TransactionId Hea
 /// rejected instead of applied. To skip them, the scan starts at the last applied transaction, and goes from each transaction to
 /// the one that it names as its predecessor.
 /// </summary>
-internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] rows, int firstSlot, PageBuilder page)
+/// <param name="log">The log.</param>
+/// <param name="start">The newest entry of the page.</param>
+/// <param name="key">The row's key; null if the group has never had its table.</param>
+/// <param name="page">Collects the changes.</param>
+internal sealed class HistoryScan(LogView log, ChainPosition start, byte[]? key, PageBuilder page)
 {
     private const int MaxEntries = 4096;
     private const int MaxBytes = 1024 * 1024;
@@ -46,7 +47,7 @@ internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] 
         {
             if (head == TransactionId.OfEntry(entry.Index))
             {
-                return End(entry, "it is complete since the group's start, or its last restore, recovery or slot move");
+                return End(entry, "it is complete since the group's start, or its last restore or recovery");
             }
 
             if (entry.Kind != EntryKind.Transaction || TransactionFormat.Decode(entry.Data) is not { } transaction
@@ -71,8 +72,7 @@ internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] 
 
     private ChangeView? FindChange(LogEntry entry, TransactionRecord transaction)
     {
-        var row = Array.Find(rows, row => entry.Extensions.Span.StartsWith(row.Extensions.Span));
-        var position = row is null ? -1 : Array.FindIndex(transaction.Writes, write => write.Key.Span.SequenceEqual(row.Key));
+        var position = key is null ? -1 : Array.FindIndex(transaction.Writes, write => write.Key.Span.SequenceEqual(key));
         if (position < 0)
         {
             return null;
@@ -82,11 +82,11 @@ internal sealed class HistoryScan(LogView log, ChainPosition start, TracedRow[] 
         var value = written is null ? null : RowText.ValueOf(written.Value);
         int? version = written is null ? null : RowValue.Decode(written.Value).Version;
         var time = RowText.TimeOf(transaction.Timestamp);
-        return new ChangeView(entry.Index, row!.Slot, time, transaction.Name, value is null, value) { Version = version };
+        return new ChangeView(entry.Index, time, transaction.Name, value is null, value) { Version = version };
     }
 
     private byte[] ContinueAt(long index, TransactionId head) =>
-        page.Write(new DataCursor(firstSlot, DataFormat.Write(start with { Index = index, Head = head })));
+        page.Write(DataFormat.Write(start with { Index = index, Head = head }));
 
     private byte[] End(LogEntry? oldest, string reason)
     {

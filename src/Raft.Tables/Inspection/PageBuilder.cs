@@ -21,6 +21,6 @@ internal sealed class PageBuilder(int maxItems, long maxBytes)
         return true;
     }
 
-    public byte[] Write(DataCursor? next, params List<LogReach> reach) =>
+    public byte[] Write(byte[]? next, LogReach? reach = null) =>
         DataFormat.Write(new DataPage<RawJson>(_items, next) { Reach = reach });
 }

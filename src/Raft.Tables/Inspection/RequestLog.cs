@@ -32,7 +32,8 @@ internal sealed class RequestLog(ReplicaContext replica)
     private readonly LogRateLimiter _logLimiter = new();
     private readonly Dictionary<string, RequestSummary> _byType = new(StringComparer.Ordinal);
 
-    public List<RequestSummary> Summarize() => [.. _byType.Values];
+    /// <summary>Returns the summary of each type, the most expensive first.</summary>
+    public List<RequestSummary> Summarize() => [.. _byType.Values.OrderByDescending(static summary => summary.TotalSeconds)];
 
     /// <param name="sample">A run. Its type must have a handler, or clients could invent any number of names.</param>
     public void Record(RequestSample sample)

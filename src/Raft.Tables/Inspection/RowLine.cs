@@ -13,8 +13,6 @@ internal sealed record RowLine
 
     public string? Table { get; init; }
 
-    public int? Slot { get; init; }
-
     public string? Key { get; init; }
 
     public int? Version { get; init; }
@@ -50,7 +48,7 @@ internal sealed record RowLine
 /// <param name="Written">The number of rows that were written or deleted, or would be in a dry run.</param>
 /// <param name="Unchanged">The number of rows that already were as given.</param>
 /// <param name="Conflicts">The positions of the lines whose condition failed.</param>
-/// <param name="Invalid">The first line that was refused; null if none was. Later lines of its slot were not tried.</param>
+/// <param name="Invalid">The first line that was refused; null if none was. Later lines were not tried.</param>
 internal sealed record RowWriteReport(int Written, int Unchanged, List<int> Conflicts, InvalidLine? Invalid);
 
 internal sealed record InvalidLine(int Position, string Reason);

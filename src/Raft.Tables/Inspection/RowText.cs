@@ -53,7 +53,7 @@ internal sealed class RowText
     }
 
     /// <summary>Returns a table's row or the root state; null for the library's own rows.</summary>
-    public RowView? Describe(StoredRow row, int? slot) => RowKeys.TablePrefixOf(row.KeySpan).IsEmpty
+    public RowView? Describe(StoredRow row) => RowKeys.TablePrefixOf(row.KeySpan).IsEmpty
         ? null
-        : new(RowKeys.TableOf(row.KeySpan), slot, KeyOf(row.KeySpan), RowValue.Decode(row.Value).Version, ValueOf(row.Value));
+        : new(RowKeys.TableOf(row.KeySpan), KeyOf(row.KeySpan), RowValue.Decode(row.Value).Version, ValueOf(row.Value));
 }

@@ -50,7 +50,7 @@ internal static class TransactionText
         return name is null ? null : $"{name}={(write.Value is { } value ? Describe(StoredRow.Of(key, value.Span)) : Removed)}";
     }
 
-    /// <summary>Returns the end of a message's ID. Its row's key has neither the group nor the slot.</summary>
+    /// <summary>Returns the end of a message's ID. Its row's key does not name the group.</summary>
     private static string NumberOf(ReadOnlySpan<byte> key)
     {
         var id = MessageRows.MessageIdOf(key);

@@ -53,7 +53,7 @@ internal sealed class AttemptRunner(ReplicaContext replica, OutcomeLog outcomes,
     {
         var clock = replica.Clock;
         attempt.Recalling = new CancellationTokenSource();
-        var delivery = new OutboxDelivery(message.FormatId(attempt.Key.Slot), message.Payload, attempt.Number)
+        var delivery = new OutboxDelivery(message.FormatId(), message.Payload, attempt.Number)
         {
             Schema = message.Schema,
             TraceParent = message.TraceParent,

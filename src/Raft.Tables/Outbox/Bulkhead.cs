@@ -40,8 +40,8 @@ internal sealed class Bulkhead(OutboxSettings policy)
         static (one, other) => (one.Number, -one.Arrival).CompareTo((other.Number, -other.Arrival)));
 
     private readonly WaitQueue[] _queues = [new(ByArrival), new(ByArrival), new(ByArrival), new(ByFewestAttempts)];
-    private HashSet<OrderingKey> _healthyKeys = [];
-    private HashSet<OrderingKey> _olderHealthyKeys = [];
+    private HashSet<string> _healthyKeys = [];
+    private HashSet<string> _olderHealthyKeys = [];
     private long _arrivals;
     private long _turns;
     private int _failedRetries;

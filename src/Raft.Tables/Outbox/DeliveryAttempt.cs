@@ -28,22 +28,20 @@ internal enum AttemptState
     Running,
 }
 
-/// <summary>An ordering key. Each hash slot has its own.</summary>
-internal readonly record struct OrderingKey(int Slot, string Name);
-
 /// <summary>The leader's next attempt for one ordering key, from its backoff to its end.</summary>
-internal sealed class DeliveryAttempt(OrderingKey key, QueuedMessage message, Bulkhead bulkhead)
+internal sealed class DeliveryAttempt(QueuedMessage message, Bulkhead bulkhead)
 {
-    public OrderingKey Key => key;
+    /// <summary>The ordering key.</summary>
+    public string Key => message.Key;
 
     /// <summary>The message, with its record from before this attempt.</summary>
     public QueuedMessage Message => message;
 
     public Bulkhead Bulkhead => bulkhead;
 
-    public OutboxId Id => message.Id with { Slot = key.Slot };
+    public OutboxId Id => message.Id;
 
-    public string Name => message.FormatId(key.Slot);
+    public string Name => message.FormatId();
 
     public int Number => message.Record.Attempts + 1;
 

@@ -29,12 +29,12 @@ internal sealed class OutboxRelay
 
     private readonly ReplicaContext _replica;
     private readonly AppliedState _state;
-    private readonly IOutboxSlots _slots;
+    private readonly Func<AppliedOutbox> _getOutbox;
     private readonly OutboxTarget _target;
-    private readonly ServedOutboxes _outboxes = new();
+    private readonly ServedOutbox _outbox = new();
     private readonly OutcomeLog _outcomes;
     private readonly AttemptRunner _runner;
-    private readonly Dictionary<OrderingKey, DeliveryAttempt> _attempts = [];
+    private readonly Dictionary<string, DeliveryAttempt> _attempts = new(StringComparer.Ordinal);
     private readonly OrderedDictionary<string, Bulkhead> _bulkheads = new(StringComparer.Ordinal);
     private readonly HashSet<Bulkhead> _hadHeadStart = [];
 
@@ -47,13 +47,14 @@ internal sealed class OutboxRelay
     private DeliveryAttempt? _suspect;
     private bool _isDraining;
 
-    public OutboxRelay(ReplicaContext replica, AppliedState state, IOutboxSlots slots, OutboxTarget target, SharedMemory memory)
+    public OutboxRelay(
+        ReplicaContext replica, AppliedState state, Func<AppliedOutbox> getOutbox, OutboxTarget target, SharedMemory memory)
     {
         _replica = replica;
         _state = state;
-        _slots = slots;
+        _getOutbox = getOutbox;
         _target = target;
-        _outcomes = new OutcomeLog(replica, _outboxes, memory);
+        _outcomes = new OutcomeLog(replica, _outbox, memory);
         _runner = new AttemptRunner(replica, _outcomes, target);
     }
 
@@ -73,7 +74,7 @@ internal sealed class OutboxRelay
     {
         Follow(_state.LastApplied);
         StartAttempts();
-        _outcomes.Propose(_slots);
+        _outcomes.Propose();
     }
 
     /// <summary>Records the end of an attempt, a pause or a proposal. <see cref="Run"/> must follow.</summary>
@@ -126,7 +127,7 @@ internal sealed class OutboxRelay
 
         _seenIndex = null;
         _hadHeadStart.Clear();
-        _outboxes.Refresh([], isFirst: false);
+        _outbox.Stop();
         VisitAll();
 
         // Concurrency that anything else still held would be lost to all later terms.
@@ -139,9 +140,8 @@ internal sealed class OutboxRelay
     {
         if (_seenIndex != lastApplied)
         {
-            var isFirst = _seenIndex is null;
             _seenIndex = lastApplied;
-            if (_outboxes.Refresh(_slots.Outboxes, isFirst))
+            if (_outbox.Refresh(_getOutbox()))
             {
                 VisitAll();
             }
@@ -151,7 +151,7 @@ internal sealed class OutboxRelay
 
         for (var visits = 0; visits < MaxVisitsPerRun; visits++)
         {
-            if (!_outboxes.TryTakeChanged(out var key))
+            if (_outbox.TakeChanged() is not { } key)
             {
                 return;
             }
@@ -174,7 +174,7 @@ internal sealed class OutboxRelay
         }
         else if (MayStart && HasLease && IsNext(attempt))
         {
-            _runner.Start(attempt, _outboxes.Read(attempt.Id), _state.LastAppliedTerm);
+            _runner.Start(attempt, _outbox.Read(attempt.Id), _state.LastAppliedTerm);
         }
         else
         {
@@ -186,28 +186,20 @@ internal sealed class OutboxRelay
     private void VisitAll() => _attempts.Keys.ToList().ForEach(key => Visit(key));
 
     /// <summary>Brings a key's attempt in line with the applied rows.</summary>
-    private void Visit(OrderingKey key, bool mustBackOff = false)
+    private void Visit(string key, bool mustBackOff = false)
     {
         if (_attempts.TryGetValue(key, out var current) && !TryReplace(current))
         {
             return;
         }
 
-        if (FindNext(key) is not { } message || _outcomes.IsPending(message.Id with { Slot = key.Slot }))
+        if (FindNext(key) is not { } message || _outcomes.IsPending(message.Id))
         {
             return;
         }
 
         var record = message.Record;
-        var attempt = new DeliveryAttempt(key, message, GetBulkhead(message, key.Slot));
-        if (record is { IsParked: false, Unfinished: > 0 } && _outboxes.WasMovedHere(key.Slot))
-        {
-            // A slot move has interrupted the attempt, and not a crash. The slot accepted no writes during its move, so the
-            // previous owner could not withdraw its claim.
-            _outcomes.AddRecord(attempt, record with { Unfinished = 0 });
-            return;
-        }
-
+        var attempt = new DeliveryAttempt(message, GetBulkhead(message));
         if (record is { IsParked: false, Unfinished: >= AttemptRecord.MaxUnfinished })
         {
             OnInterruptedTwice(attempt);
@@ -249,10 +241,9 @@ internal sealed class OutboxRelay
     /// <summary>Removes a key's attempt if it no longer matches the applied rows, and returns whether it was removed.</summary>
     private bool TryReplace(DeliveryAttempt current)
     {
-        var isServed = _outboxes.Serves(current.Key.Slot);
         if (current.State != AttemptState.Running)
         {
-            var isValid = current.State == AttemptState.Claiming ? isServed : IsNext(current);
+            var isValid = current.State == AttemptState.Claiming ? _outbox.IsServed : IsNext(current);
             if (!isValid)
             {
                 Discard(current);
@@ -266,7 +257,7 @@ internal sealed class OutboxRelay
             current.Recall();
         }
 
-        if (_outboxes.Find(current.Id) is not null)
+        if (_outbox.Find(current.Id) is not null)
         {
             return false;
         }
@@ -275,18 +266,18 @@ internal sealed class OutboxRelay
         _runner.WithdrawClaim(current);
 
         // A key waits for its running attempt even across terms, unless the message was dropped or delivered elsewhere.
-        return isServed && _attempts.Remove(current.Key);
+        return _outbox.IsServed && _attempts.Remove(current.Key);
     }
 
-    private QueuedMessage? FindNext(OrderingKey key) =>
-        _outboxes.GetDeliverable(key).FirstOrDefault(message => !_outcomes.IsDelivered(message.Id with { Slot = key.Slot }));
+    private QueuedMessage? FindNext(string key) =>
+        _outbox.GetDeliverable(key).FirstOrDefault(message => !_outcomes.IsDelivered(message.Id));
 
     private bool IsNext(DeliveryAttempt attempt) =>
         FindNext(attempt.Key) is { } next && next.Id == attempt.Message.Id && next.Record == attempt.Record;
 
-    private Bulkhead GetBulkhead(QueuedMessage message, int slot)
+    private Bulkhead GetBulkhead(QueuedMessage message)
     {
-        var route = _target.FindRoute(_outboxes.Read(message.Id with { Slot = slot }).Payload);
+        var route = _target.FindRoute(_outbox.Read(message.Id).Payload);
         var name = route?.Name ?? $"unhandled {message.Type}";
         if (!_bulkheads.TryGetValue(name, out var bulkhead))
         {
@@ -374,7 +365,7 @@ internal sealed class OutboxRelay
                 _replica.Timers.StartSingleTimer(HeadStart, HeadStart, SuspectHeadStart);
             }
         }
-        else if (_outboxes.IsInherited(attempt.Id))
+        else if (_outbox.IsInherited(attempt.Id))
         {
             // An earlier leader may have crashed on this message, so record the attempt first. That costs a commit, so messages
             // that were sent in this leader's own term start without it.
@@ -382,7 +373,7 @@ internal sealed class OutboxRelay
         }
         else
         {
-            _runner.Start(attempt, _outboxes.Read(attempt.Id), _state.LastAppliedTerm);
+            _runner.Start(attempt, _outbox.Read(attempt.Id), _state.LastAppliedTerm);
         }
     }
 

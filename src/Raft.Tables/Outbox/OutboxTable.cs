@@ -6,7 +6,7 @@ using Raft.Tables.Formats;
 namespace Raft.Tables.Outbox;
 
 /// <summary>The row of an undelivered message.</summary>
-/// <param name="Id">The message's ID, without its slot.</param>
+/// <param name="Id">The message's ID.</param>
 /// <param name="Group">The name of the group that sent it, which stays in its ID after a restore under another name.</param>
 /// <param name="Key">The ordering key.</param>
 /// <param name="Payload">The serialized message.</param>
@@ -25,11 +25,11 @@ internal sealed record PendingMessage(OutboxId Id, string Group, string Key, Enc
     public string? TraceParent { get; init; }
 
     /// <summary>Returns the ID that handlers and operators see.</summary>
-    public string FormatId(int slot) => (Id with { Slot = slot }).Format(Group);
+    public string FormatId() => Id.Format(Group);
 }
 
 /// <summary>A message's entry in an <see cref="OutboxTable"/>. Its payload stays in its row, which has a checksum.</summary>
-/// <param name="Id">The message's ID, without its slot.</param>
+/// <param name="Id">The message's ID.</param>
 /// <param name="Group">See <see cref="PendingMessage.Group"/>.</param>
 /// <param name="Key">The ordering key.</param>
 /// <param name="Type">The stored name of its type.</param>
@@ -48,7 +48,7 @@ internal sealed record QueuedMessage(OutboxId Id, string Group, string Key, stri
     public ulong? SchemaId { get; init; }
 
     /// <inheritdoc cref="PendingMessage.FormatId"/>
-    public string FormatId(int slot) => (Id with { Slot = slot }).Format(Group);
+    public string FormatId() => Id.Format(Group);
 }
 
 /// <summary>The number of some messages, and the sums of their sizes and of their memory.</summary>
@@ -89,7 +89,7 @@ internal sealed class OutboxTable
     /// </summary>
     public Action<string>? OnChanged { get; set; }
 
-    public QueuedMessage? Find(OutboxId id) => _byId.GetValueOrDefault(id with { Slot = 0 })?.Value;
+    public QueuedMessage? Find(OutboxId id) => _byId.GetValueOrDefault(id)?.Value;
 
     /// <summary>Returns the messages with an ordering key, in the order sent.</summary>
     public IEnumerable<QueuedMessage> WithKey(string key) => _byKey.GetValueOrDefault(key) ?? [];

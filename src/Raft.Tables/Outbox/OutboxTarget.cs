@@ -41,7 +41,7 @@ internal sealed class DeliveryRecalledException : Exception;
 internal sealed record OutboxRoute(string Name, OutboxHandlerOptions Options);
 
 /// <summary>Where a server delivers its outbox messages.</summary>
-/// <param name="Group">The group's name in message IDs. All partitions share it, because slots move between them.</param>
+/// <param name="Group">The group's name in message IDs.</param>
 /// <param name="DeliverAsync">Starts an attempt, without blocking or throwing. The task's success confirms the message.</param>
 internal sealed record OutboxTarget(string Group, Func<OutboxDelivery, CancellationToken, Task> DeliverAsync)
 {

@@ -16,7 +16,7 @@ internal sealed record OutcomesProposed(long Batch, bool IsApplied) : RelayMessa
 /// Writes the outcomes of attempts to the log, and keeps each until the applied rows show it. They outlast the leadership, so a
 /// late success counts if this server leads again.
 /// </summary>
-internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes, SharedMemory memory)
+internal sealed class OutcomeLog(ReplicaContext replica, ServedOutbox outbox, SharedMemory memory)
 {
     private const int MaxRemovalsPerCommand = 256;
     private const int MaxRecordsPerCommand = 16;
@@ -42,7 +42,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
             record = record.Abbreviate();
         }
 
-        var version = Math.Max(attempt.Record.Version, outboxes.Find(attempt.Id)?.Record.Version ?? 0);
+        var version = Math.Max(attempt.Record.Version, outbox.Find(attempt.Id)?.Record.Version ?? 0);
         attempt.Record = record with { Version = version + 1 };
         Add(attempt, EffectAction.Record);
     }
@@ -56,7 +56,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
         foreach (var (id, (attempt, change)) in _pending)
         {
             var isRecord = change.Action == EffectAction.Record;
-            if (outboxes.Find(id) is { Record: var applied }
+            if (outbox.Find(id) is { Record: var applied }
                 && !(isRecord && (applied.IsParked || applied.Version >= change.Record.Version)))
             {
                 continue;
@@ -74,7 +74,7 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
     }
 
     /// <summary>Proposes the outcomes. One batch is in flight at a time; after a refusal, its timeout allows the next.</summary>
-    public void Propose(IOutboxSlots slots)
+    public void Propose()
     {
         if (IsEmpty || replica.Timers.IsTimerActive(TimedOut))
         {
@@ -83,9 +83,9 @@ internal sealed class OutcomeLog(ReplicaContext replica, ServedOutboxes outboxes
 
         var commands =
             from pending in _pending
-            group pending.Value.Change by (pending.Key.Slot, pending.Value.Change.Action) into alike
-            from changes in alike.Chunk(alike.Key.Action == EffectAction.Remove ? MaxRemovalsPerCommand : MaxRecordsPerCommand)
-            select new Apply(EffectChangeFormat.WriteChanges(changes)) { Extensions = slots.GetExtensions(alike.Key.Slot) };
+            group pending.Value.Change by pending.Value.Change.Action into alike
+            from changes in alike.Chunk(alike.Key == EffectAction.Remove ? MaxRemovalsPerCommand : MaxRecordsPerCommand)
+            select new Apply(EffectChangeFormat.WriteChanges(changes));
         var batch = ++_batches;
         var replyTo = new WrappingRef(replica.Self, "outbox", response => new OutcomesProposed(batch, response is Applied));
         CommandDue.SendAll(replica.Node, [.. commands], replyTo);

@@ -7,11 +7,9 @@ namespace Raft.Tables.Queries;
 
 /// <summary>A typed query from its arrival to its response. It may need several runs.</summary>
 /// <param name="queued">The request.</param>
-/// <param name="slot">Its hash slot; 0 in an unpartitioned group.</param>
-/// <param name="payload">The application's query, not yet decoded.</param>
 /// <param name="queue">The queue of its type.</param>
 /// <param name="backlog">Counts it until it has its response.</param>
-internal sealed class PendingQuery(QueuedQuery queued, int slot, object payload, QueryTypeQueue queue, QueryBacklog backlog)
+internal sealed class PendingQuery(QueuedQuery queued, QueryTypeQueue queue, QueryBacklog backlog)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(1);
 
@@ -22,9 +20,8 @@ internal sealed class PendingQuery(QueuedQuery queued, int slot, object payload,
 
     public ClientQuery Request => queued.Request;
 
-    public int Slot => slot;
-
-    public object Payload => payload;
+    /// <summary>The application's query, not yet decoded.</summary>
+    public object Payload => Request.Query!;
 
     public QueryTypeQueue Queue => queue;
 

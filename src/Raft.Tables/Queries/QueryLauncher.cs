@@ -3,7 +3,6 @@ using Raft.Actors.StateMachine.Querying;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Tables.Releases;
 using Raft.Tables.Serving;
-using Raft.Tables.Transactions;
 
 namespace Raft.Tables.Queries;
 
@@ -14,12 +13,12 @@ internal sealed class QueryLauncher(
     private const int MaxIdleReaders = 8;
 
     private readonly QueryServices _services =
-        new(replica.Self, replica.Settings.ServerId, replica.Clock, replica.Decoder, typed.Slots, workers);
+        new(replica.Self, replica.Settings.ServerId, replica.Clock, replica.Decoder, workers);
 
     private readonly Stack<TypedStateMachine> _readers = new();
 
     // Each write visits every open view of its store, so the queries of a batch share one.
-    private readonly Dictionary<int, CheckedView> _viewsBySlot = [];
+    private CheckedView? _view;
     private List<QueryRun> _runs = [];
 
     public int Count => _runs.Count;
@@ -50,7 +49,7 @@ internal sealed class QueryLauncher(
 
         var batch = new QueryBatch(_runs, _readers.Pop(), _services);
         _runs = [];
-        _viewsBySlot.Clear();
+        _view = null;
         workers.Start(batch);
         return batch;
     }
@@ -64,29 +63,13 @@ internal sealed class QueryLauncher(
     }
 
     /// <summary>Returns whether a snapshot or a restore has replaced the rows that a query reads, and keeps in memory.</summary>
-    public bool IsOutdated(QueryRun run) =>
-        FindMachine(run.Query) is { } machine && machine.Rows.StoreIdentity != run.Origin.StoreIdentity;
-
-    private TypedStateMachine? FindMachine(PendingQuery query) =>
-        typed.Slots.FindTarget(typed.Slots.GetExtensions(query.Slot).Span)?.Machine;
+    public bool IsOutdated(QueryRun run) => typed.Rows.StoreIdentity != run.Origin.StoreIdentity;
 
     private QueryOutcome? Prepare(PendingQuery query)
     {
-        var response = query.Queued.CreateResponse(state);
-        if (FindMachine(query) is not { } machine)
-        {
-            // The partition refuses a slot that it does not serve, without any of the application's code.
-            return new QueryOutcome.Responded(replica.Decoder.WithResult(response, state.Machine.Query(query.Request.Query!)));
-        }
-
-        if (machine.FindQueryObstacle() is { } obstacle)
+        if (typed.Machine.FindQueryObstacle() is { } obstacle)
         {
             return new QueryOutcome.NotReady(obstacle);
-        }
-
-        if ((state.Machine as IRevisionSource)?.GetRevision(query.Request.Query!) is { } revision)
-        {
-            response = response with { RevisionOffset = revision - response.Index };
         }
 
         if (_readers.Count == 0)
@@ -94,22 +77,17 @@ internal sealed class QueryLauncher(
             _readers.Push(CreateReader());
         }
 
-        if (!_viewsBySlot.TryGetValue(query.Slot, out var view))
-        {
-            view = machine.GetCheck(typed.Level.Build).Extend(machine.Rows.Store.TakeView());
-            _viewsBySlot.Add(query.Slot, view);
-        }
-
-        var origin = new QueryOrigin(machine.Rows.StoreIdentity, machine.Rows.Header.IsInitialized, typed.HasServed);
-        _runs.Add(new QueryRun(query, view, origin, response));
+        _view ??= typed.Machine.GetCheck(typed.Level.Build).Extend(typed.Rows.Store.TakeView());
+        var origin = new QueryOrigin(typed.Rows.StoreIdentity, typed.HasServed);
+        _runs.Add(new QueryRun(query, _view, origin, query.Queued.CreateResponse(state)));
         return null;
     }
 
     private TypedStateMachine CreateReader()
     {
         var factory = workers.Factory ?? replica.Factory;
-        var reader = ITypedSlots.Of(typed.Slots.CreateMachine() ?? factory())!.Prototype!;
-        reader.RequireDistinctFrom(typed.Slots.Prototype);
+        var reader = TypedStateMachine.Unwrap(factory())!;
+        reader.RequireDistinctFrom(typed.Machine);
         return reader;
     }
 }

@@ -12,13 +12,12 @@ namespace Raft.Tables.Queries;
 
 /// <summary>What a worker needs of its replica. Unlike the actor's context, any thread may use it.</summary>
 internal sealed record QueryServices(
-    IActorRef Self, ServerId Server, IScheduler Clock, PayloadDecoder Decoder, ITypedSlots Slots, QueryWorkers Workers);
+    IActorRef Self, ServerId Server, IScheduler Clock, PayloadDecoder Decoder, QueryWorkers Workers);
 
 /// <summary>The state of which a query has a view.</summary>
 /// <param name="StoreIdentity">See <see cref="AppliedRows.StoreIdentity"/>.</param>
-/// <param name="IsInitialized">Whether its rows include the initial state.</param>
 /// <param name="HasServed">See <see cref="SchemaLevel.HasServed"/>.</param>
-internal readonly record struct QueryOrigin(object StoreIdentity, bool IsInitialized, bool HasServed);
+internal readonly record struct QueryOrigin(object StoreIdentity, bool HasServed);
 
 /// <summary>How a <see cref="QueryRun"/> has ended.</summary>
 internal abstract record QueryOutcome
@@ -187,11 +186,11 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, QueryOrigin
 
         // A lazy result still reads rows and uses indexes when it is copied.
         using var culture = InvariantCultureScope.Enter();
-        var transaction = reader.BeginRead(view.Rows, view, origin.IsInitialized, origin.HasServed);
+        var transaction = reader.BeginRead(view.Rows, view, origin.HasServed);
         transaction.LongReadCost = services.Workers.LongReadCost;
         transaction.OnLongRead = reading => OnLongRead(reading, services.Workers.Heap);
         _transaction = transaction;
-        var result = services.Slots.WrapResult(reader.RunQuery(decoded, transaction));
+        var result = reader.RunQuery(decoded, transaction);
         var reply = services.Decoder.WithResult(response, result);
         transaction.ThrowIfAborted();
         return reply;

@@ -42,13 +42,13 @@ internal sealed class QueryScheduler(
     /// <summary>Queues a query, and returns false if it is none of the application's. <see cref="Run"/> must follow.</summary>
     public bool TryEnqueue(QueuedQuery query)
     {
-        if (typed.Slots.UnwrapQuery(query.Request.Query!) is not var (slot, payload) || FindTypeName(payload) is not { } type)
+        if (FindTypeName(query.Request.Query!) is not { } type)
         {
             return false;
         }
 
         var queue = GetQueue(_queues.Count < MaxTypes || _queues.ContainsKey(type) ? type : "(other)");
-        queue.Add(new PendingQuery(query, slot, payload, queue, replica.Queries));
+        queue.Add(new PendingQuery(query, queue, replica.Queries));
         return true;
     }
 
@@ -177,11 +177,6 @@ internal sealed class QueryScheduler(
         for (var i = batch.Runs.Count - 1; i >= batch.Taken; i--)
         {
             batch.Runs[i].Query.Queue.PutBack(batch.Runs[i].Query);
-        }
-
-        foreach (var run in batch.Runs.Where(run => run.View != batch.Current.View))
-        {
-            run.View.Dispose();
         }
 
         var last = batch.Current.Query;

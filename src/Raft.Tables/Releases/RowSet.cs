@@ -5,7 +5,7 @@ namespace Raft.Tables.Releases;
 /// <summary>Sorted keys with optional values, which only this server has. Like stored rows, they have checksums.</summary>
 internal sealed class RowSet : IRowReader
 {
-    // Each slot of a partition has several sets, and nearly all are empty.
+    // A data check has several sets, and nearly all are empty.
     private MemoryRowStore? _rows;
 
     public long Count { get; private set; }

@@ -6,7 +6,7 @@ namespace Raft.Tables.Releases;
 /// <summary>
 /// The <i>stamp</i> of a state: a row that records which build of the application last wrote to it, and how far that build's
 /// backfill has come. A replica compares it with its own build to learn which writes it must check. Because the stamp is a row, a
-/// snapshot, a backup or a slot move carries it along with the data that it describes.
+/// snapshot or a backup carries it along with the data that it describes.
 /// </summary>
 /// <param name="Build">Identifies the application's code and its declarations.</param>
 /// <param name="Version">The group's command version at that write.</param>

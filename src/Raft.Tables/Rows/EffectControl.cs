@@ -5,7 +5,7 @@ namespace Raft.Tables.Rows;
 /// <summary>
 /// The row that decides whether a state's timers fire and its messages leave. Its absence reads as the default.
 /// </summary>
-/// <param name="Origin">Identifies the group, or its slot, that owns the state; null before its first command.</param>
+/// <param name="Origin">Identifies the group that owns the state; null before its first command.</param>
 /// <param name="Paused">What waits for an operator to resume it.</param>
 /// <param name="IsCopy">Whether that pause began with the restore of another group's backup.</param>
 /// <param name="RestoredUpTo">The transaction number up to which timers come from a backup.</param>
@@ -44,7 +44,7 @@ internal readonly record struct EffectControl(string? Origin, EffectKinds Paused
     /// </summary>
     public EffectControl AfterRestore(EffectControl backup, StateHeader backupHeader, Epoch epoch)
     {
-        // An empty slot has no origin, and a snapshot that is restored without its archive has nothing else.
+        // A new group has no origin, and a snapshot that is restored without its archive has nothing else.
         var isForeign = epoch.IsForeign || (backupHeader.IsInitialized && (Origin is null || Origin != backup.Origin));
         var paused = isForeign ? EffectKinds.All : Paused | backup.Paused;
         return new EffectControl(Origin, paused, isForeign || IsCopy || backup.IsCopy, backupHeader.LastNumber);

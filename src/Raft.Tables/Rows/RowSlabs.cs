@@ -11,7 +11,7 @@ internal sealed class RowSlabs(int cellBytes)
 {
     private const int MaxSlabBytes = 256 * 1024;
 
-    // A partition has a store for each of its many slots, so slabs begin small, and grow by this fraction of what is stored.
+    // Many stores hold only a few rows, so slabs begin small, and grow by this fraction of what is stored.
     private const int GrowthDivisor = 16;
 
     private readonly List<byte[]> _slabs = [];

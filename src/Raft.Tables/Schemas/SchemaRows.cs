@@ -21,7 +21,7 @@ internal static class SchemaRows
     // The other keys continue with the kind of the rows whose history they hold.
     private const byte ById = 0;
 
-    // The slots of a partition store the same few schemas.
+    // All timers and messages refer to the same few schemas.
     private static readonly ConcurrentDictionary<ulong, TypeSchema> Decoded = [];
 
     /// <param name="prefix">The start of a table's keys, or the root row's key.</param>

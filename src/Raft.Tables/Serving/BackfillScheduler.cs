@@ -27,7 +27,7 @@ internal sealed class BackfillScheduler(
     private static readonly TimeSpan ThrottledInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan FailureInterval = TimeSpan.FromSeconds(10);
 
-    // A step that fails waits here, so that the other slots go on.
+    // A step that fails waits here, so that the other steps go on.
     private readonly SortedDictionary<string, (TimeSpan RetryAt, string Reason)> _failed = new(StringComparer.Ordinal);
     private long _attempt;
     private bool _isWaiting;
@@ -93,27 +93,18 @@ internal sealed class BackfillScheduler(
         }
     }
 
-    private static string Identify(Apply step) => Convert.ToHexString([.. step.Extensions.Span, .. (byte[])step.Command]);
+    private static string Identify(Apply step) => Convert.ToHexString((byte[])step.Command);
 
     private IEnumerable<Apply> ListDueSteps()
     {
-        (long At, long LogTime, int Slot)? oldestKey = null;
-        foreach (var (machine, slot, timeOffset) in typed.Slots.Targets)
+        if (typed.Machine.FindMaintenance(typed.Level, mayBackfill: checker.Shortage is null) is { } step)
         {
-            if (machine.Rows.OldestKeyAt is { } storedAt && storedAt.Timestamp < (oldestKey?.At ?? long.MaxValue))
-            {
-                oldestKey = (storedAt.Timestamp, storedAt.LogTime - timeOffset, slot);
-            }
-
-            if (machine.FindMaintenance(typed.Level, mayBackfill: checker.Shortage is null) is { } step)
-            {
-                yield return step with { Extensions = typed.Slots.GetExtensions(slot) };
-            }
+            yield return step;
         }
 
-        if (oldestKey is { } oldest && PlanSweep(oldest.At, oldest.LogTime) is { } sweep)
+        if (typed.Rows.OldestKeyAt is { } oldest && PlanSweep(oldest.Timestamp, oldest.LogTime) is { } sweep)
         {
-            yield return sweep with { Extensions = typed.Slots.GetExtensions(oldest.Slot) };
+            yield return sweep;
         }
     }
 

@@ -3,15 +3,12 @@ using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Tables.Releases;
 using Raft.Tables.Rows;
-using Raft.Tables.Schemas;
-using Raft.Tables.Transactions;
 
 namespace Raft.Tables.Serving;
 
 /// <summary>
-/// Runs the <see cref="DataCheck"/> of each of a replica's states, in time slices between its other work. The application's code
-/// runs on the handlers' thread, and may hang on a row. That row then counts as unusable (a finding) until a later attempt
-/// returns in time.
+/// Runs a replica's <see cref="DataCheck"/>, in time slices between its other work. The application's code runs on the handlers'
+/// thread, and may hang on a row. That row then counts as unusable (a finding) until a later attempt returns in time.
 /// </summary>
 internal sealed class DataChecker(ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed)
 {
@@ -27,13 +24,14 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private readonly IScheduler _clock = replica.Clock;
     private readonly List<HandlerWatch> _hanging = [];
     private readonly FitnessReporter _reporter = new(replica, state, typed);
-    private readonly Queue<(TransactionTarget Target, DataCheck Check)> _incomplete = new();
+
+    // The check that has steps left to run; null if it is complete.
+    private DataCheck? _incomplete;
 
     // What the last report was based on. While one build leads, nearly every transaction leaves that as it is.
-    private readonly List<(DataCheck Check, long Changes)> _reportedChecks = [];
+    private (DataCheck Check, long Changes)? _reportedCheck;
     private (long Term, int Version, string? Conflict)? _reportedFor;
-    private ((long, long) Position, string? MapConflict)? _examined;
-    private (SchemaCatalog? Schemas, string? Conflict) _map;
+    private (long, long)? _examined;
     private bool _hasBegun;
     private bool _isScheduled;
     private TimeSpan _sliceEndedAt;
@@ -76,21 +74,11 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         // Each attempt that times out again holds up the replica for that long.
         _retryDelay = TimeSpan.FromTicks(Math.Min(4 * _retryDelay.Ticks, MaxRetryDelay.Ticks));
         _reportedFor = null;
-        foreach (var machine in typed.Slots.Machines)
-        {
-            machine.Rows.Check?.RetryTimeouts();
-        }
+        typed.Rows.Check?.RetryTimeouts();
     }
 
     /// <summary>Updates what no message announces, or what changes too often to follow each time.</summary>
-    public void Refresh()
-    {
-        _reportedFor = null;
-        if (typed.Approval is not null && condition.IsUsable)
-        {
-            _reporter.SchemaDigest = ITypedSlots.GetSchemaDigest(typed.Slots);
-        }
-    }
+    public void Refresh() => _reportedFor = null;
 
     /// <summary>Checks the next data, if any is due. Called after each message.</summary>
     /// <returns>Whether the result may have changed.</returns>
@@ -110,22 +98,16 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             Begin();
         }
 
-        var current = (state.Position, MapConflict: FindMapConflict());
-        if (!_hasBegun || (_examined == current && _reportedFor is not null))
+        if (!_hasBegun || (_examined == state.Position && _reportedFor is not null))
         {
             return false;
         }
 
-        if (typed.Approval is not null && _examined != current)
-        {
-            ScheduleRefresh();
-        }
-
-        _examined = current;
+        _examined = state.Position;
         typed.UpdateHasServed();
-        typed.SchemaConflict = FindStoredConflict() ?? current.MapConflict;
+        typed.SchemaConflict = typed.Machine.FindConflict(typed.Outbox, typed.HasServed);
         var basis = (state.LastAppliedTerm, state.Version, typed.SchemaConflict);
-        if (_reportedFor == basis && AreChecksUnchanged())
+        if (_reportedFor == basis && IsCheckUnchanged())
         {
             return false;
         }
@@ -140,29 +122,14 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         DeferIfTooLarge();
         Shortage = FindShortage();
 
-        // No message announces that memory was freed by another replica, or that the map has changed.
-        if ((Shortage ?? current.MapConflict) is not null)
+        // No message announces that memory was freed by another replica.
+        if (Shortage is not null)
         {
             ScheduleRefresh();
         }
 
         _reporter.Report(Shortage);
         return true;
-    }
-
-    private string? FindStoredConflict() => typed.Slots.Machines
-        .Select(machine => machine.FindConflict(typed.Outbox, typed.HasServed))
-        .FirstOrDefault(static conflict => conflict is not null);
-
-    /// <summary>Returns why this release conflicts with the data of any partition; null if it does not.</summary>
-    private string? FindMapConflict()
-    {
-        if (typed.Approval?.Schemas is { } schemas && !schemas.Equals(_map.Schemas))
-        {
-            _map = (schemas, typed.Slots.Prototype!.Compare(schemas, typed.Outbox).Conflict);
-        }
-
-        return _map.Conflict;
     }
 
     private void ScheduleRefresh()
@@ -173,36 +140,13 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
     }
 
-    private bool AreChecksUnchanged()
-    {
-        var count = 0;
-        foreach (var target in typed.Slots.Targets)
-        {
-            var check = target.Machine.Rows.Check;
-            if (count == _reportedChecks.Count || _reportedChecks[count] != (check, check?.Changes))
-            {
-                return false;
-            }
-
-            count++;
-        }
-
-        return count == _reportedChecks.Count;
-    }
+    private bool IsCheckUnchanged() => typed.Rows.Check is { } check && _reportedCheck == (check, check.Changes);
 
     private void FindIncomplete()
     {
-        _incomplete.Clear();
-        _reportedChecks.Clear();
-        foreach (var target in typed.Slots.Targets)
-        {
-            var check = target.Machine.GetCheck(typed.Level.Build);
-            _reportedChecks.Add((check, check.Changes));
-            if (!check.IsComplete)
-            {
-                _incomplete.Enqueue((target, check));
-            }
-        }
+        var check = typed.Machine.GetCheck(typed.Level.Build);
+        _reportedCheck = (check, check.Changes);
+        _incomplete = check.IsComplete ? null : check;
     }
 
     private void DeferIfTooLarge()
@@ -212,23 +156,21 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             return;
         }
 
-        var checks = typed.Slots.Machines.Select(static one => one.Rows.Check);
-        foreach (var check in checks.Where(static one => one?.HasCorrections == true))
+        if (typed.Rows.Check is { HasCorrections: true } check)
         {
-            check!.Defer();
+            check.Defer();
         }
 
         typed.MeasureRows();
     }
 
     /// <summary>
-    /// A backfill that used up the quota would make writes fail, and a migration that has begun cannot be rolled back. Partitions
-    /// share the memory, and the one that ends its check last sees the growth of all.
+    /// A backfill that used up the quota would make writes fail, and a migration that has begun cannot be rolled back. The groups
+    /// of a process may share the memory, and the one that ends its check last sees the growth of all.
     /// </summary>
     private string? FindShortage()
     {
-        var isScanning = _incomplete.Any(static one => one.Check.IsScanning);
-        var growth = isScanning ? 0 : typed.Slots.Targets.Sum(target => MeasureGrowth(target.Machine));
+        var growth = _incomplete is { IsScanning: true } ? 0 : MeasureGrowth();
         typed.Quota.SetPlanned(Math.Max(0, growth));
         var planned = typed.Quota.PlannedBytes;
         var level = typed.Quota.GetLevel(planned);
@@ -238,22 +180,23 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             : null;
     }
 
-    private long MeasureGrowth(TypedStateMachine machine)
+    private long MeasureGrowth()
     {
-        var rows = machine.Rows;
+        var rows = typed.Rows;
         var unmigrated = state.Version < state.SupportedVersion ? rows.Sizes.All.Sum(static table => table.Rows) : 0;
-        return machine.GetBackfill(typed.Level).MeasureRemaining(rows.Sizes) + (unmigrated * rows.Check!.MigrationGrowth / 1000);
+        var remaining = typed.Machine.GetBackfill(typed.Level).MeasureRemaining(rows.Sizes);
+        return remaining + (unmigrated * rows.Check!.MigrationGrowth / 1000);
     }
 
     private void Advance()
     {
-        if (_incomplete.Count > 0)
+        if (_incomplete is not null)
         {
             RunSlice();
             typed.MeasureRows();
         }
 
-        if (_incomplete.Count == 0)
+        if (_incomplete is null)
         {
             _busySince = null;
             return;
@@ -274,7 +217,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         if (!replica.RunHandlers(() => RunSteps(watch, end), watch, replica.Settings.Transactions.Timeout))
         {
             _hanging.Add(watch);
-            _incomplete.Peek().Check.TryStep(row => GiveUp(row, "its code did not return within raft.transactions.timeout"));
+            _incomplete!.TryStep(row => GiveUp(row, "its code did not return within raft.transactions.timeout"));
             replica.Timers.StartSingleTimer(TypedTick.RetryCheck, TypedTick.RetryCheck, _retryDelay);
         }
 
@@ -286,13 +229,13 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     {
         using var culture = InvariantCultureScope.Enter();
         Func<StoredRow, RowVerdict?> judge = row => Judge(row, watch);
-        for (var steps = 0; steps < MaxStepsPerSlice && _incomplete.TryPeek(out var first); steps++)
+        for (var steps = 0; steps < MaxStepsPerSlice && _incomplete is { } check; steps++)
         {
-            if (first.Check.IsComplete)
+            if (check.IsComplete)
             {
-                _incomplete.Dequeue();
+                _incomplete = null;
             }
-            else if (!first.Check.TryStep(judge) || Now >= end)
+            else if (!check.TryStep(judge) || Now >= end)
             {
                 return;
             }
@@ -307,17 +250,16 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             return GiveUp(row, $"its code still hung on {_hanging.Count} other rows");
         }
 
-        var target = _incomplete.Peek().Target;
         var handler = watch.Enter();
         var verdict = EffectCheck.Covers(row)
-            ? EffectCheck.Run(target, row, typed.Outbox)
-            : RowCheck.Run(target.Machine.Schema, target.Machine.Rows.Store, row, replica.Settings.Transactions.MaxBytes);
+            ? EffectCheck.Run(typed.Machine, row, typed.Outbox)
+            : RowCheck.Run(typed.Machine.Schema, typed.Rows.Store, row, replica.Settings.Transactions.MaxBytes);
         return watch.TryExit(handler) ? verdict : null;
     }
 
     private RowVerdict GiveUp(StoredRow row, string reason)
     {
-        var table = _incomplete.Peek().Target.Machine.Schema.FindTable(row.KeySpan);
+        var table = typed.Machine.Schema.FindTable(row.KeySpan);
         var subject = table?.DescribeStoredRow(row.KeySpan) ?? "the state, a timer or a message";
         var finding = $"this release cannot check {subject}, because {reason}. If that lasts, roll back, or fix the code";
         return new RowVerdict(finding) { IsUnreadable = true, IsTimeout = true };

@@ -2,7 +2,6 @@ using Raft.Tables.Outbox;
 using Raft.Tables.Releases;
 using Raft.Tables.Rows;
 using Raft.Tables.Timers;
-using Raft.Tables.Transactions;
 
 namespace Raft.Tables.Serving;
 
@@ -12,17 +11,17 @@ internal static class EffectCheck
     public static bool Covers(StoredRow row) => RowKeys.KindOf(row.KeySpan) is RowKind.Timer or RowKind.Outbox;
 
     /// <summary>Checks the row of a timer or a message. This runs the application's code, and changes nothing.</summary>
-    public static RowVerdict Run(TransactionTarget target, StoredRow row, OutboxTarget outbox) =>
+    public static RowVerdict Run(TypedStateMachine machine, StoredRow row, OutboxTarget outbox) =>
         new(RowKeys.KindOf(row.KeySpan) == RowKind.Timer
-            ? CheckTimer(target.Machine, TimerRows.ReadTimer(row))
-            : CheckMessage(row, target.Slot, outbox));
+            ? CheckTimer(machine, TimerRows.ReadTimer(row))
+            : CheckMessage(row, outbox));
 
-    private static string? CheckMessage(StoredRow row, int slot, OutboxTarget outbox)
+    private static string? CheckMessage(StoredRow row, OutboxTarget outbox)
     {
         // If the sender has forgotten the handler too, a rollback would not help.
         var message = MessageRows.ReadMessage(row);
         return message.HadHandler && outbox.FindProblem(message.Payload) is { } problem
-            ? $"this release cannot deliver the message {message.FormatId(slot)}: {problem}. Roll back until such "
+            ? $"this release cannot deliver the message {message.FormatId()}: {problem}. Roll back until such "
                 + "messages are delivered, or drop them with 'raftctl outbox drop'"
             : null;
     }

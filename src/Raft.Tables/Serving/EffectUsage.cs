@@ -5,13 +5,12 @@ using Raft.Tables.Transactions;
 
 namespace Raft.Tables.Serving;
 
-/// <summary>Adds up the timers and messages of all slots, for the outbox's limit, health checks and metrics.</summary>
-internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)
+/// <summary>Measures the timers and messages, for the outbox's limit, health checks and metrics.</summary>
+internal sealed class EffectUsage(ReplicaContext replica, AppliedRows rows, SharedMemory memory)
 {
     // A type may take this multiple of the memory that is still free, so some always remains for the other types.
     private const int FairShareFactor = 4;
 
-    private readonly Dictionary<string, OutboxUsage> _byType = new(StringComparer.Ordinal);
     private (OutboxId? Id, TimeSpan Since) _oldest;
     private long _memoryBytes;
 
@@ -20,6 +19,8 @@ internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)
 
     /// <summary>The size up to which an outbox handler's commands may send such a type nevertheless.</summary>
     public long MaxBytesForHandlers => memory.Used / 2 < memory.Limit ? 2 * replica.Settings.Outbox.MaxBytes : 0;
+
+    private IReadOnlyDictionary<string, OutboxUsage> ByType => rows.Outbox.UsageByType;
 
     public void SetMemoryUsed(long bytes)
     {
@@ -30,47 +31,27 @@ internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)
     /// <summary>Compares the messages with the free memory, which other groups change while this one applies nothing.</summary>
     public void UpdateFullTypes() => FullTypes = FindFullTypes();
 
-    public EffectStatus Measure(IEnumerable<TransactionTarget> targets)
+    public EffectStatus Measure()
     {
-        var status = new EffectStatus();
-        var timers = 0;
-        (QueuedMessage Message, int Slot)? oldest = null;
-        _byType.Clear();
-        foreach (var (machine, slot, _) in targets)
-        {
-            timers += machine.Rows.Timers.Count;
-            status = AddProblems(status, machine.Rows, slot);
-            if (machine.Rows.Outbox.Oldest is not { } first)
-            {
-                continue;
-            }
-
-            AddUsage(machine.Rows.Outbox);
-            if (oldest is not var (other, otherSlot) || (first.Id.Timestamp, slot).CompareTo((other.Id.Timestamp, otherSlot)) < 0)
-            {
-                oldest = (first, slot);
-            }
-        }
-
-        SetMemoryUsed(_byType.Count == 0 ? 0 : _byType.Values.Sum(static usage => usage.MemoryBytes));
+        SetMemoryUsed(ByType.Count == 0 ? 0 : ByType.Values.Sum(static usage => usage.MemoryBytes));
         UpdateFullTypes();
-        status = status with { Timers = timers };
-        return oldest is var (message, messageSlot) ? AddMessages(status, message, messageSlot) : status;
+        var status = AddProblems(new EffectStatus { Timers = rows.Timers.Count });
+        return rows.Outbox.Oldest is { } oldest ? AddMessages(status, oldest) : status;
     }
 
-    private static EffectStatus AddProblems(EffectStatus status, AppliedRows rows, int slot)
+    private EffectStatus AddProblems(EffectStatus status)
     {
         if (rows.Control.Paused != EffectKinds.None)
         {
-            status = status with { Paused = status.Paused | rows.Control.Paused, IsCopy = status.IsCopy || rows.Control.IsCopy };
+            status = status with { Paused = rows.Control.Paused, IsCopy = rows.Control.IsCopy };
         }
 
         if (rows.Outbox.OldestParked is { } message)
         {
             status = status with
             {
-                ParkedMessages = status.ParkedMessages + rows.Outbox.ParkedCount,
-                ParkedMessage = status.ParkedMessage ?? new EffectSample(message.FormatId(slot), message.Record.LastError),
+                ParkedMessages = rows.Outbox.ParkedCount,
+                ParkedMessage = new EffectSample(message.FormatId(), message.Record.LastError),
             };
         }
 
@@ -78,27 +59,19 @@ internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)
         {
             status = status with
             {
-                FailingTimers = status.FailingTimers + rows.Timers.FailingCount,
-                ParkedTimers = status.ParkedTimers + rows.Timers.ParkedCount,
-                FailedTimer = status.FailedTimer ?? new EffectSample(timer.Name, timer.Record.LastError),
+                FailingTimers = rows.Timers.FailingCount,
+                ParkedTimers = rows.Timers.ParkedCount,
+                FailedTimer = new EffectSample(timer.Name, timer.Record.LastError),
             };
         }
 
         return status;
     }
 
-    private void AddUsage(OutboxTable outbox)
-    {
-        foreach (var (type, usage) in outbox.UsageByType)
-        {
-            _byType[type] = usage.Add(_byType.GetValueOrDefault(type));
-        }
-    }
-
     private ImmutableDictionary<string, OutboxFull> FindFullTypes()
     {
         var full = ImmutableDictionary<string, OutboxFull>.Empty;
-        foreach (var (type, usage) in _byType)
+        foreach (var (type, usage) in ByType)
         {
             if (usage.Bytes >= replica.Settings.Outbox.MaxBytes || IsShortOfMemory(usage))
             {
@@ -111,7 +84,7 @@ internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)
 
     private bool IsShortOfMemory(OutboxUsage usage) => usage.MemoryBytes / FairShareFactor >= memory.Free;
 
-    private EffectStatus AddMessages(EffectStatus status, QueuedMessage oldest, int slot)
+    private EffectStatus AddMessages(EffectStatus status, QueuedMessage oldest)
     {
         if (_oldest.Id != oldest.Id)
         {
@@ -122,10 +95,10 @@ internal sealed class EffectUsage(ReplicaContext replica, SharedMemory memory)
 
         return status with
         {
-            Messages = _byType.Values.Sum(static usage => usage.Count),
-            FullestBytes = _byType.Values.Max(static usage => usage.Bytes),
-            IsShortOfMemory = _byType.Values.Any(IsShortOfMemory),
-            OldestMessage = new EffectSample(oldest.FormatId(slot), oldest.Record.LastError),
+            Messages = rows.Outbox.Count,
+            FullestBytes = ByType.Values.Max(static usage => usage.Bytes),
+            IsShortOfMemory = ByType.Values.Any(IsShortOfMemory),
+            OldestMessage = new EffectSample(oldest.FormatId(), oldest.Record.LastError),
             OldestSince = _oldest.Since,
         };
     }

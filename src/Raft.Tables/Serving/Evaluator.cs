@@ -2,7 +2,6 @@ using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
-using Raft.Tables.Schemas;
 using Raft.Tables.Transactions;
 
 namespace Raft.Tables.Serving;
@@ -19,7 +18,7 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
     private readonly IScheduler _clock = replica.Clock;
     private readonly PendingWrites _pending = new();
     private readonly List<FailedEvaluation> _failures = [];
-    private (ChainedCommand Command, CommandRun Run, int Slot)? _running;
+    private (ChainedCommand Command, CommandRun Run)? _running;
 
     public bool CanEvaluate => !checker.DelaysCommands && _pending.MessageBytes < MaxPendingMessageBytes;
 
@@ -45,14 +44,14 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
 
     private void Abandon(ITransactionChain chain, HandlerWatch watch)
     {
-        var (command, run, slot) = _running!.Value;
-        faults.OnAbandoned(run, slot, watch);
+        var (command, run) = _running!.Value;
+        faults.OnAbandoned(run, watch);
         var limit = replica.Settings.Transactions.Timeout;
         Record(run, limit, hasFailed: true);
         var cause = new TimeoutException(
             $"the handler did not return within {limit.TotalSeconds:0.###} s (raft.transactions.timeout); let it wait for "
             + "nothing, and split long work into several commands");
-        Complete(chain, command, slot, run.Abandon(cause, hasHung: true));
+        Complete(chain, command, run.Abandon(cause, hasHung: true));
     }
 
     /// <summary>Runs on the handlers' thread, so it must not use the actor's context.</summary>
@@ -60,28 +59,21 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
     {
         while (chain.TakeNext() is { } command)
         {
-            if (typed.Slots.FindTarget(command.Proposal.Extensions.Span) is not { } target)
-            {
-                // The partition's refusal is a logged result, because the router keeps a sender's order by it.
-                Complete(chain, command, slot: 0, new SucceededEvaluation(string.Empty, [], Evaluation.NoResult));
-                continue;
-            }
-
-            var run = new CommandRun(target.Machine, CreateInput(command, target));
-            _running = (command, run, target.Slot);
-            if (Run(run, target.Slot, watch) is not { } evaluation)
+            var run = new CommandRun(typed.Machine, CreateInput(command));
+            _running = (command, run);
+            if (Run(run, watch) is not { } evaluation)
             {
                 return;
             }
 
-            Complete(chain, command, target.Slot, evaluation);
+            Complete(chain, command, evaluation);
         }
     }
 
     /// <summary>Returns null if the handler was abandoned.</summary>
-    private Evaluation? Run(CommandRun run, int slot, HandlerWatch watch)
+    private Evaluation? Run(CommandRun run, HandlerWatch watch)
     {
-        if (faults.FindObstacle(run, slot) is { } obstacle)
+        if (faults.FindObstacle(run) is { } obstacle)
         {
             var cause = new TimeoutException($"the handler was not run, because {obstacle}; fix it, and restart the server");
             return run.Abandon(cause, hasHung: false);
@@ -111,7 +103,7 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
     private void Record(CommandRun run, TimeSpan duration, bool hasFailed) =>
         typed.Requests.Record(new RequestSample(run.Name, IsQuery: false, duration, run.RowsRead, hasFailed));
 
-    private TransactionInput CreateInput(ChainedCommand command, TransactionTarget target)
+    private TransactionInput CreateInput(ChainedCommand command)
     {
         var (proposal, id, _, timestamp, logTime) = command;
         var fitting = replica.MaxEntryBytes - TransactionFormat.MaxOverhead - proposal.Extensions.Length;
@@ -123,12 +115,12 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
             && EffectFormat.KindOf(proposal.Data.Bytes.Span) == LibraryCommandKind.Backfill;
         var limit = (isBackfill ? 2L : 1L) * settings.Transactions.MaxBytes;
         var maxBytes = (int)Math.Min(isBookkeeping ? int.MaxValue : limit, fitting);
-        var rows = _pending.GetRows(target);
+        var rows = _pending.GetRows(typed.Rows);
 
         // An earlier leader's clock may have been slightly ahead, and time should not go back for that.
         var wall = replica.GroupClock.Read(_clock, settings.MaxClockSkew);
         var now = timestamp - wall.Now <= settings.MaxClockSkew.TotalMilliseconds ? Math.Max(timestamp, wall.Now) : wall.Now;
-        return new(id, proposal.Data, rows, now, logTime + target.TimeOffset, typed.Level, replica.Codec, maxBytes)
+        return new(id, proposal.Data, rows, now, logTime, typed.Level, replica.Codec, maxBytes)
         {
             Decoded = proposal.Decoded,
             IdempotencyKey = proposal.IdempotencyKey,
@@ -143,11 +135,10 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
             MaxTimerAttempts = settings.Timers.MaxAttempts,
             TraceParent = proposal.TraceParent,
             SchemaConflict = typed.SchemaConflict,
-            AllSchemas = typed.Approval?.Schemas ?? SchemaCatalog.Empty,
         };
     }
 
-    private void Complete(ITransactionChain chain, ChainedCommand command, int slot, Evaluation evaluation)
+    private void Complete(ITransactionChain chain, ChainedCommand command, Evaluation evaluation)
     {
         switch (evaluation)
         {
@@ -156,18 +147,18 @@ internal sealed class Evaluator(ReplicaContext replica, TypedState typed, Handle
                 break;
             case FailedEvaluation failed:
                 _failures.Add(failed);
-                Append(chain, command, slot, failed);
+                Append(chain, command, failed);
                 break;
             case SucceededEvaluation succeeded:
-                Append(chain, command, slot, succeeded);
+                Append(chain, command, succeeded);
                 break;
         }
     }
 
-    private void Append(ITransactionChain chain, ChainedCommand command, int slot, LoggedEvaluation evaluation)
+    private void Append(ITransactionChain chain, ChainedCommand command, LoggedEvaluation evaluation)
     {
         var record = evaluation.ToRecord(command.Id, command.Predecessor);
         var resultBytes = record.Result.Length + (record.Failure?.Size ?? 0);
-        chain.Append(TransactionFormat.Encode(record), resultBytes, _pending.Add(slot, evaluation));
+        chain.Append(TransactionFormat.Encode(record), resultBytes, _pending.Add(evaluation));
     }
 }

@@ -1,12 +1,13 @@
 using Akka.Event;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Tables.Releases;
 
 namespace Raft.Tables.Serving;
 
 /// <summary>
-/// Combines the data checks of a replica's states into one <see cref="ReleaseFitness"/>, which says how much data this build
-/// cannot use, and reports each change to the node.
+/// Turns a replica's data check into a <see cref="ReleaseFitness"/>, which says how much data this build cannot use, and reports
+/// each change to the node.
 /// </summary>
 internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state, TypedState typed)
 {
@@ -15,13 +16,12 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
     private DataChecked _reported = new(default, Conflict: null);
     private TimeSpan _progressDueAt;
 
-    /// <inheritdoc cref="DataChecked.SchemaDigest"/>
-    public ulong SchemaDigest { get; set; }
+    private DataCheck Check => typed.Rows.Check!;
 
     /// <param name="shortage">Describes what does not fit into the quota; null if all does.</param>
     public void Report(string? shortage)
     {
-        var result = AddUp();
+        var result = Summarize();
         if (typed.SchemaConflict is { } schemaConflict)
         {
             var fitness = result.Fitness with { Findings = ReleaseFitness.SchemaConflict };
@@ -49,34 +49,22 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         }
     }
 
-    private DataChecked AddUp()
+    private DataChecked Summarize()
     {
         var checkedTerm = state.LastAppliedTerm;
-        var findings = 0L;
-        var hasWork = false;
-        string? example = null;
-        foreach (var (machine, _, _) in typed.Slots.Targets)
+        var hasWork = !Check.IsComplete || typed.Machine.GetBackfill(typed.Level).IsDue;
+        if (!Check.IsComplete)
         {
-            var check = machine.Rows.Check!;
-            hasWork = hasWork || !check.IsComplete || machine.IsBackfillDue(typed.Level);
-            if (!check.IsComplete)
-            {
-                checkedTerm = Math.Min(checkedTerm, check.IsScanning ? 0 : _reported.Fitness.CheckedTerm);
-            }
-
-            if (check.Findings.Count > 0)
-            {
-                findings += check.Findings.Count;
-                example ??= check.Findings.Example;
-            }
+            checkedTerm = Math.Min(checkedTerm, Check.IsScanning ? 0 : _reported.Fitness.CheckedTerm);
         }
 
+        var findings = Check.Findings.Count;
+        var example = findings > 0 ? Check.Findings.Example : null;
         var conflict = findings > 1 ? $"{example} (one of {findings} findings)" : example;
         return new DataChecked(new ReleaseFitness(checkedTerm, findings), conflict)
         {
             HasServed = typed.HasServed,
             Progress = hasWork ? GetProgress(checkedTerm) : [],
-            SchemaDigest = SchemaDigest,
         };
     }
 
@@ -89,33 +77,31 @@ internal sealed class FitnessReporter(ReplicaContext replica, AppliedState state
         }
 
         _progressDueAt = now + ProgressInterval;
-        var machines = typed.Slots.Targets.Select(static target => target.Machine).ToList();
-        return checkedTerm == 0 ? [MeasureCheck(machines)] : [.. MeasureBackfills(machines)];
+        return checkedTerm == 0 ? [MeasureCheck()] : [.. MeasureBackfills()];
     }
 
-    private static DataProgress MeasureCheck(List<TypedStateMachine> machines)
+    private DataProgress MeasureCheck()
     {
-        var total = machines.Sum(static one => one.Schema.Tables.Sum(table => one.Rows.Sizes.CountRows(table.Prefix)));
-        var remaining = machines.Sum(static one => one.Rows.Check!.CountUnchecked(one.Rows.Sizes));
+        var sizes = typed.Rows.Sizes;
+        var total = typed.Machine.Schema.Tables.Sum(table => sizes.CountRows(table.Prefix));
+        var remaining = Check.CountUnchecked(sizes);
         return new DataProgress(DataActivity.Check, Table: null, Math.Clamp(total - remaining, 0, total), total);
     }
 
-    private IEnumerable<DataProgress> MeasureBackfills(List<TypedStateMachine> machines)
+    private IEnumerable<DataProgress> MeasureBackfills()
     {
         // A follower of another build would wait for work that this leader will never do.
-        var tables =
-            from machine in machines
-            where machine.Rows.Sizes.HasTableRows
-            where state.IsLeader || machine.Rows.Check!.Stamp?.Build == machine.Rows.Check.Build
-            from work in machine.GetBackfill(typed.Level).ListRemaining()
-            let remaining = machine.Rows.Sizes.CountRows(work.Table.Prefix) - work.VisitedRows
-            group (work.Table.Prefix, work.IsMigration, Remaining: remaining) by work.Table.Name;
-        foreach (var slots in tables)
+        var isOwnWork = state.IsLeader || Check.Stamp?.Build == Check.Build;
+        if (!typed.Rows.Sizes.HasTableRows || !isOwnWork)
         {
-            var total = machines.Sum(machine => machine.Rows.Sizes.CountRows(slots.First().Prefix));
-            var done = Math.Clamp(total - slots.Sum(static slot => slot.Remaining), 0, total);
-            var activity = slots.Any(static slot => slot.IsMigration) ? DataActivity.Migration : DataActivity.IndexBuild;
-            yield return new DataProgress(activity, slots.Key, done, total);
+            yield break;
+        }
+
+        foreach (var (table, isMigration, visitedRows) in typed.Machine.GetBackfill(typed.Level).ListRemaining())
+        {
+            var total = typed.Rows.Sizes.CountRows(table.Prefix);
+            var activity = isMigration ? DataActivity.Migration : DataActivity.IndexBuild;
+            yield return new DataProgress(activity, table.Name, Math.Clamp(visitedRows, 0, total), total);
         }
     }
 }

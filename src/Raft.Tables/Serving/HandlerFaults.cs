@@ -15,18 +15,18 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly LogRateLimiter _logLimiter = new();
-    private readonly List<(string Command, int Slot, string? Timer, HandlerWatch Watch)> _hanging = [];
+    private readonly List<(string Command, string? Timer, HandlerWatch Watch)> _hanging = [];
     private string? _maintenanceFailure;
     private List<string> _hangingQueries = [];
 
     /// <summary>Returns why a handler must not run while earlier ones hang; null if it may.</summary>
-    public string? FindObstacle(CommandRun run, int slot)
+    public string? FindObstacle(CommandRun run)
     {
         var ofType = 0;
         var hasHung = false;
         foreach (var one in _hanging)
         {
-            hasHung |= run.TimerName is not null && (one.Slot, one.Timer, one.Command) == (slot, run.TimerName, run.Name);
+            hasHung |= run.TimerName is not null && (one.Timer, one.Command) == (run.TimerName, run.Name);
             ofType += one.Command == run.Name ? 1 : 0;
         }
 
@@ -65,9 +65,9 @@ internal sealed class HandlerFaults(ReplicaContext replica)
             server, timer is null ? failed.Name : $"{failed.Name} for the timer '{timer.Name}'", cause.Message, suppressed);
     }
 
-    public void OnAbandoned(CommandRun run, int slot, HandlerWatch watch)
+    public void OnAbandoned(CommandRun run, HandlerWatch watch)
     {
-        _hanging.Add((run.Name, slot, run.TimerName, watch));
+        _hanging.Add((run.Name, run.TimerName, watch));
         CheckHanging();
     }
 

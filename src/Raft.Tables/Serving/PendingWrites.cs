@@ -10,7 +10,7 @@ internal sealed class PendingWrites
 {
     private const int MessageOverhead = 1024;
 
-    private readonly Dictionary<int, RowTree> _writesBySlot = [];
+    private readonly RowTree _writes = new();
 
     /// <summary>The memory that they add to the rows, in bytes.</summary>
     public long Growth { get; private set; }
@@ -18,28 +18,20 @@ internal sealed class PendingWrites
     /// <summary>The approximate memory that their messages will take, in bytes.</summary>
     public long MessageBytes { get; private set; }
 
-    /// <summary>Returns the rows of a state as they will be after these transactions.</summary>
-    public IRowReader GetRows(TransactionTarget target) => _writesBySlot.TryGetValue(target.Slot, out var writes)
-        ? new RowOverlay(writes, target.Machine.Rows.Reader)
-        : target.Machine.Rows.Reader;
+    /// <summary>Returns the rows as they will be after these transactions.</summary>
+    public IRowReader GetRows(AppliedRows applied) => new RowOverlay(_writes, applied.Reader);
 
     /// <summary>Adds a transaction's writes, until the result is disposed. Dispose the results in the same order.</summary>
-    public IDisposable Add(int slot, LoggedEvaluation evaluation)
+    public IDisposable Add(LoggedEvaluation evaluation)
     {
-        if (!_writesBySlot.TryGetValue(slot, out var writes))
-        {
-            writes = new RowTree();
-            _writesBySlot.Add(slot, writes);
-        }
-
         foreach (var row in evaluation.Writes)
         {
-            writes.Put(row);
+            _writes.Put(row);
             MessageBytes += MeasureMessage(row);
         }
 
         Growth += evaluation.Growth;
-        return new Pending(this, writes, evaluation.Writes, evaluation.Growth);
+        return new Pending(this, evaluation.Writes, evaluation.Growth);
     }
 
     private static int MeasureMessage(StoredRow row) =>
@@ -52,16 +44,16 @@ internal sealed class PendingWrites
             MessageBytes -= MeasureMessage(row);
 
             // A later transaction may have written the same key.
-            if (applied.Store.Find(row.KeySpan)?.IsSameInstance(row) == true)
+            if (_writes.Find(row.KeySpan)?.IsSameInstance(row) == true)
             {
-                applied.Store.Delete(row.KeySpan);
+                _writes.Delete(row.KeySpan);
             }
         }
 
         Growth -= applied.Growth;
     }
 
-    private sealed record Pending(PendingWrites Owner, RowTree Store, StoredRow[] Writes, long Growth) : IDisposable
+    private sealed record Pending(PendingWrites Owner, StoredRow[] Writes, long Growth) : IDisposable
     {
         public void Dispose() => Owner.Remove(this);
     }

@@ -3,7 +3,7 @@ using Raft.Tables.Keys;
 
 namespace Raft.Tables.Tables;
 
-/// <summary>The stored description of a table. It is a row, so a restore or a slot move takes it along with the others.</summary>
+/// <summary>The stored description of a table. It is a row, so a restore takes it along with the others.</summary>
 /// <param name="KeyType">The structure of the keys' bytes.</param>
 internal sealed record CatalogEntry(KeyFormat KeyType)
 {

@@ -16,7 +16,7 @@ internal sealed class IndexInputs
     private static readonly string[] OpaqueInstructions =
         ["ldelem", "ldind", "ldobj", "unbox", "ldftn", "ldvirtftn", "calli", "stfld", "stsfld", "stind", "stobj"];
 
-    // A partition constructs its state machine for each slot.
+    // A server constructs its state machine again for each worker that runs queries.
     private static readonly ConditionalWeakTable<MethodInfo, IndexInputs> Known = [];
 
     private readonly HashSet<(Module Module, int Token)> _fields = [];

@@ -7,8 +7,8 @@ namespace Raft.Tables.Timers;
 /// Supplies the due timers to <see cref="TimedCommands"/>, which proposes them. If a timer's attempt must be recorded before it
 /// fires (a claim; see <see cref="TimerClaims"/>), this supplies that record first.
 /// </summary>
-internal sealed class ClaimedTimers(ReplicaContext replica, StateCondition condition, AppliedState state, ITimerSlots slots)
-    : ITimerQueue
+internal sealed class ClaimedTimers(
+    ReplicaContext replica, StateCondition condition, AppliedState state, Func<TimerTable> getTimers) : ITimerQueue
 {
     private TimerClaims? _claims;
     private bool _isDraining;
@@ -18,8 +18,6 @@ internal sealed class ClaimedTimers(ReplicaContext replica, StateCondition condi
     /// suspect those timers of having crashed this process.
     /// </summary>
     public bool IsWithdrawingClaims => _isDraining && _claims is { HasOpenClaims: true };
-
-    private ITimerQueue Pending => ITimerQueue.Of(state.Machine)!;
 
     /// <summary>Starts tracking claims when this server leads with a usable state, and forgets them otherwise.</summary>
     public void Refresh()
@@ -34,11 +32,11 @@ internal sealed class ClaimedTimers(ReplicaContext replica, StateCondition condi
         }
     }
 
-    public long? GetNextDue(long clockOffset) => Pending.GetNextDue(clockOffset);
+    public long? GetNextDue(long clockOffset) => getTimers().GetNextDue(clockOffset);
 
     public IEnumerable<Apply> GetDue(long logTime, long clockOffset)
     {
-        var firings = Pending.GetDue(logTime, clockOffset).Take(TimedCommands.MaxInFlight).ToList();
+        var firings = getTimers().GetDue(logTime, clockOffset).Take(TimedCommands.MaxInFlight).ToList();
         _claims ??= CreateClaims();
         return _claims.Plan(firings, state.Sessions.Time, mayClaim: !_isDraining);
     }
@@ -53,7 +51,7 @@ internal sealed class ClaimedTimers(ReplicaContext replica, StateCondition condi
 
     private TimerClaims CreateClaims()
     {
-        var claims = new TimerClaims(replica, slots, state.LastAppliedTerm);
+        var claims = new TimerClaims(replica, getTimers, state.LastAppliedTerm);
         if (!state.WasElectedByTransfer)
         {
             claims.Inherit();

@@ -15,15 +15,15 @@ namespace Raft.Tables.Timers;
 /// </para>
 /// </summary>
 /// <remarks>
-/// A leader parks a timer only if the previous leader was lost. A leadership transfer, a slot move or a restore also interrupts
-/// an attempt, but is no evidence of a crash.
+/// A leader parks a timer only if the previous leader was lost. A leadership transfer or a restore also interrupts an attempt,
+/// but is no evidence of a crash.
 /// </remarks>
-internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, long term)
+internal sealed class TimerClaims(ReplicaContext replica, Func<TimerTable> getTimers, long term)
 {
     private const int ClaimsPerTerm = 256;
     private const int MaxBackoffMinutes = 60;
 
-    private readonly Dictionary<(int Slot, TimerId Id), OwnClaim> _claims = [];
+    private readonly Dictionary<TimerId, OwnClaim> _claims = [];
     private readonly Dictionary<string, TimeSpan> _parkedAtByType = new(StringComparer.Ordinal);
     private readonly List<Apply> _justClaimed = [];
     private readonly LogRateLimiter _logLimiter = new();
@@ -31,17 +31,14 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
     /// <summary>Whether this leader has proposed a claim for a timer that has not fired yet.</summary>
     public bool HasOpenClaims => OpenClaims.Any();
 
+    // A restore replaces the table.
+    private TimerTable Timers => getTimers();
+
     private IEnumerable<OwnClaim> OpenClaims =>
         _claims.Values.Where(claim => Find(claim.Due.Firing)?.Timer.Record.Version <= claim.Record.Version);
 
     /// <summary>Records that the previous leader was lost, so that unfinished claims may now park their timers.</summary>
-    public void Inherit()
-    {
-        foreach (var target in slots.Timers)
-        {
-            target.Timers.InheritedInTerm = term;
-        }
-    }
+    public void Inherit() => Timers.InheritedInTerm = term;
 
     /// <summary>
     /// Returns the commands that withdraw this leader's open claims. Call it before a planned end of the leadership, or the next
@@ -90,27 +87,26 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
             TimerNumber = due.Timer.Id.Number,
             Record = record with { Version = record.Version + 1 },
         };
-        return new Apply(EffectChangeFormat.WriteChanges([change])) { Extensions = due.Firing.Extensions };
+        return new Apply(EffectChangeFormat.WriteChanges([change]));
     }
 
     private DueTimer? Find(Apply firing)
     {
         var (id, name) = EffectFormat.ReadFireTimer((byte[])firing.Command)!.Value;
-        if (slots.FindTimers(firing.Extensions.Span) is not { } target
-            || target.Timers.Find(name) is not { } timer || timer.Id != id)
+        if (Timers.Find(name) is not { } timer || timer.Id != id)
         {
             return null;
         }
 
         var record = timer.Record;
-        var isClaimed = record.Unfinished > 0 && _claims.GetValueOrDefault((target.Slot, id))?.Record.Version == record.Version;
+        var isClaimed = record.Unfinished > 0 && _claims.GetValueOrDefault(id)?.Record.Version == record.Version;
         var interruptions = record.Unfinished - (isClaimed ? 1 : 0);
-        if (target.Timers.InheritedInTerm != term)
+        if (Timers.InheritedInTerm != term)
         {
             interruptions = Math.Min(interruptions, AttemptRecord.MaxUnfinished - 1);
         }
 
-        return new DueTimer(firing, timer, target.Slot, isClaimed, interruptions);
+        return new DueTimer(firing, timer, isClaimed, interruptions);
     }
 
     /// <summary>
@@ -119,7 +115,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
     /// </summary>
     private List<Apply> SetAside(List<DueTimer> due, long logTime)
     {
-        var heldTypes = slots.Timers.SelectMany(static target => target.Timers.Fatal)
+        var heldTypes = Timers.Fatal
             .CountBy(static timer => timer.Type)
             .Where(fatal => fatal.Value >= AttemptRecord.MaxFatalPerHandler && IsBackingOff(fatal.Key, fatal.Value, logTime))
             .Select(static fatal => fatal.Key)
@@ -154,10 +150,9 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
         }
 
         // The leadership often returns to the server that has crashed. It knows only when the parked timers were due.
-        var ages = from target in slots.Timers
-                   from timer in target.Timers.Fatal
+        var ages = from timer in Timers.Fatal
                    where !timer.IsWallClock && timer.Type == type
-                   select logTime + target.TimeOffset - timer.Due;
+                   select logTime - timer.Due;
         return ages.Any(age => Math.Abs(age) < backoff.TotalMilliseconds);
     }
 
@@ -186,7 +181,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
     private Apply Claim(DueTimer due)
     {
         var record = due.Timer.Record with { Unfinished = due.Interruptions + 1 };
-        _claims[(due.Slot, due.Timer.Id)] = new OwnClaim(due, record with { Version = record.Version + 1 });
+        _claims[due.Timer.Id] = new OwnClaim(due, record with { Version = record.Version + 1 });
         _justClaimed.Add(due.Firing);
         return ToCommand(due, record);
     }
@@ -195,7 +190,7 @@ internal sealed class TimerClaims(ReplicaContext replica, ITimerSlots slots, lon
     /// A timer that is due. <c>IsClaimed</c> is true once this leader's claim is applied. <c>Interruptions</c> counts the
     /// attempts that earlier leaders claimed, but never finished.
     /// </summary>
-    private sealed record DueTimer(Apply Firing, PendingTimer Timer, int Slot, bool IsClaimed, int Interruptions);
+    private sealed record DueTimer(Apply Firing, PendingTimer Timer, bool IsClaimed, int Interruptions);
 
     private sealed record OwnClaim(DueTimer Due, AttemptRecord Record);
 }

@@ -36,7 +36,7 @@ public sealed class CommandContext
 
     /// <summary>
     /// A number above that of every committed command, also after a restore. Use it for IDs, versions and fencing tokens. It has
-    /// gaps, and is not a revision for a watch. In a partitioned group, each hash slot counts on its own.
+    /// gaps, and is not a revision for a watch.
     /// </summary>
     public long TransactionNumber => _number ??= TakeNumber();
 
@@ -163,7 +163,7 @@ public sealed class CommandContext
 
     /// <summary>
     /// Adds a message to the outbox. After the commit, the leader delivers it to its <see cref="IOutboxHandler{T}"/> at least
-    /// once, through crashes, leader changes, restores and slot moves.
+    /// once, through crashes, leader changes and restores.
     /// </summary>
     /// <typeparam name="T">The message's type.</typeparam>
     /// <param name="message">The message.</param>

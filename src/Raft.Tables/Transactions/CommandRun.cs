@@ -121,24 +121,18 @@ internal sealed class CommandRun
         return _body.Kind == WriteKind.Bookkeeping ? evaluation : ApplyLimits(evaluation);
     }
 
-    // A slot without rows accepts any schema. Rows in the schema of a release that must be rolled back would prevent that.
+    // A table without rows accepts any schema. Rows in the schema of a release that must be rolled back would prevent that.
     private void RefuseSchemaOfConflictingRelease(StoredRow[] writes)
     {
-        if (_input.SchemaConflict is not { } conflict)
+        // A build that has served is the one to roll back to.
+        if (_input.SchemaConflict is not { } conflict || _input.Level.HasServed)
         {
             return;
         }
 
-        foreach (var key in writes.Select(static row => row.Key).Where(static key => RowKeys.KindOf(key.Span) == RowKind.Schema))
+        if (Array.Exists(writes, static row => RowKeys.KindOf(row.KeySpan) == RowKind.Schema))
         {
-            // A build that has served loses only the tables that it would misread in another slot.
-            var refusal = _input.Level.HasServed
-                ? _machine.Schema.FindTable(key.Span[1..])?.Schemas.Declared.Compare(_input.AllSchemas).Conflict
-                : conflict;
-            if (refusal is not null)
-            {
-                throw new NotSupportedException(refusal);
-            }
+            throw new NotSupportedException(conflict);
         }
     }
 

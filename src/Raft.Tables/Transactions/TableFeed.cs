@@ -4,7 +4,7 @@ using Raft.Tables.Rows;
 namespace Raft.Tables.Transactions;
 
 /// <summary>Passes the table rows that transactions write to watchers as they are stored, with their schemas' IDs.</summary>
-/// <param name="feed">The feed of the server or slot.</param>
+/// <param name="feed">The feed of the server.</param>
 /// <param name="rows">The applied rows.</param>
 internal sealed class TableFeed(ChangeFeed feed, AppliedRows rows)
 {

@@ -9,8 +9,7 @@ namespace Raft.Tables.Transactions;
 /// <param name="Rows">The rows, as the changes that would add them. They have no revision.</param>
 /// <param name="HasMore">Whether the range continues.</param>
 /// <param name="LastChange">A revision after which the rows have not changed, and which the feed of changes reaches.</param>
-/// <param name="IsStored">False for the rows of the initial state, before the first command has stored it.</param>
-internal sealed record TablePage(List<KeyChange> Rows, bool HasMore, long LastChange, bool IsStored)
+internal sealed record TablePage(List<KeyChange> Rows, bool HasMore, long LastChange)
 {
     public const int MaxBytes = 64 * 1024;
 
@@ -35,7 +34,7 @@ internal sealed record TablePage(List<KeyChange> Rows, bool HasMore, long LastCh
     }
 
     /// <summary>Runs a query, and returns the serialized page.</summary>
-    public static byte[] Run(ReadOnlyMemory<byte> query, IRowReader rows, long lastChange, bool isStored)
+    public static byte[] Run(ReadOnlyMemory<byte> query, IRowReader rows, long lastChange)
     {
         var reader = new WireReader(query[1..]);
         var maxBytes = Math.Min(reader.Int(), MaxBytes);
@@ -62,7 +61,6 @@ internal sealed record TablePage(List<KeyChange> Rows, bool HasMore, long LastCh
         writer.Bool(false);
         writer.Bool(hasMore);
         writer.Signed(lastChange);
-        writer.Bool(isStored);
         return writer.ToArray();
     }
 
@@ -76,6 +74,6 @@ internal sealed record TablePage(List<KeyChange> Rows, bool HasMore, long LastCh
             rows.Add(new KeyChange(0, reader.Bytes(), reader.Bytes()) { Schemas = schemas });
         }
 
-        return new TablePage(rows, reader.Bool(), reader.Signed(), reader.Bool());
+        return new TablePage(rows, reader.Bool(), reader.Signed());
     }
 }

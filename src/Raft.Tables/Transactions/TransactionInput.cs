@@ -1,7 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Tables.Outbox;
 using Raft.Tables.Rows;
-using Raft.Tables.Schemas;
 using Raft.Tables.Tables;
 using Raft.Tables.Timers;
 
@@ -56,11 +55,8 @@ internal sealed record TransactionInput(
     /// <summary>The request's W3C <c>traceparent</c>; null if it is not traced.</summary>
     public string? TraceParent { get; init; }
 
-    /// <summary>Why this release cannot use some rows of the replica, in any of its slots; null if it can use all.</summary>
+    /// <summary>Why this release cannot use some rows of the replica; null if it can use all.</summary>
     public string? SchemaConflict { get; init; }
-
-    /// <summary>The schemas of the data in all partitions; empty outside of a partition.</summary>
-    public SchemaCatalog AllSchemas { get; init; } = SchemaCatalog.Empty;
 
     public TimerInput ForTimers => new(Rows, Timestamp, LogTime, LogTimestamp, ReachedTime, MaxTimerAttempts);
 }

@@ -75,8 +75,7 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
     /// <param name="name">The index's name within its table.</param>
     /// <param name="value">Computes the indexed value from a row alone. Null leaves the row out.</param>
     /// <param name="unique">
-    /// Whether a command fails, with a <see cref="System.Data.ConstraintException"/>, if it gives a row the value of another. A
-    /// partitioned group refuses to start with a unique index, because it would hold only within each slot.
+    /// Whether a command fails, with a <see cref="System.Data.ConstraintException"/>, if it gives a row the value of another.
     /// </param>
     /// <param name="source">Leave this to the compiler. A page's cursor is refused once the function's text has changed.</param>
     /// <returns>The index, for use in handlers.</returns>

@@ -14,7 +14,7 @@ namespace Raft;
 /// <summary>The side that the library calls: it applies transactions, runs queries, and offers its rows for evaluation.</summary>
 public abstract partial class TypedStateMachine
     : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, ICommandFilter, ITypedSource,
-    ITypedSlots, IContractSource
+    IContractSource
 {
     private TableFeed? _feed;
     private (SchemaCatalog? Catalog, SchemaVerdict Verdict) _lastComparison;
@@ -26,24 +26,12 @@ public abstract partial class TypedStateMachine
 
     ITimerQueue ITypedSource.Timers => Rows.Timers;
 
-    ICommandFilter ITypedSource.Filter => this;
-
-    TypedStateMachine ITypedSlots.Prototype => this;
-
-    IEnumerable<TypedStateMachine> ITypedSlots.Machines => [this];
-
-    IEnumerable<TransactionTarget> ITypedSlots.Targets => [new(this)];
+    IStateMachine ITypedSource.Machine => this;
 
     internal AppliedRows Rows { get; } = new();
 
     /// <summary>Sees the transactions in a test; null in production.</summary>
     internal ITransactionObserver? Observer { get; set; }
-
-    /// <summary>
-    /// Whether the initial state is stored only with the first command, and queries see this release's until then. A partition
-    /// would otherwise need a thousand transactions to open.
-    /// </summary>
-    internal bool IsInitializedLazily { get; set; }
 
     /// <summary>The running transaction, or the last one, which refuses any use.</summary>
     private protected Transaction Current => _current ?? throw new InvalidOperationException(
@@ -52,8 +40,7 @@ public abstract partial class TypedStateMachine
     /// <summary>
     /// Whether the leader has yet to run the application's code that begins the state, or continues a rewound one.
     /// </summary>
-    private bool IsEpochDue =>
-        (!Rows.Header.IsInitialized && !IsInitializedLazily) || (Rows.Header.DueEpoch is not null && _observesEpochs);
+    private bool IsEpochDue => !Rows.Header.IsInitialized || (Rows.Header.DueEpoch is not null && _observesEpochs);
 
     // What is never logged need not suit other servers.
     private static SchemaLevel LocalLevel => new(int.MaxValue, string.Empty) { HasServed = true };
@@ -117,7 +104,7 @@ public abstract partial class TypedStateMachine
         // Servers run the application's queries on views. Only the test kits query a state machine itself.
         return FindQueryObstacle() is { } obstacle
             ? throw new CommandRefusedException(obstacle)
-            : RunQuery(query, BeginRead(Rows.Reader, Rows.Check, Rows.Header.IsInitialized, hasServed: true));
+            : RunQuery(query, BeginRead(Rows.Reader, Rows.Check, hasServed: true));
     }
 
     IStateMachineSnapshot IStateMachine.TakeSnapshot() => new RowSnapshot(Rows.Store.TakeView());
@@ -134,22 +121,15 @@ public abstract partial class TypedStateMachine
     bool IDiskReserveRule.MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         command is IRaftCommand typed ? MayUseDiskReserve(typed) : !RowEditFormat.MayAddData(DataFormat.BytesOf(command));
 
-    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
-        EffectFormat.IsCommand(command);
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) => EffectFormat.IsCommand(command);
 
-    string? ICommandFilter.GetRejection(object command, ReadOnlySpan<byte> extensions)
+    string? ICommandFilter.GetRejection(object command)
     {
         var isKnown = command is ReadOnlyMemory<byte> bytes
             ? EffectFormat.IsCommand(bytes.Span)
             : Handlers.FindCommand(command) is not null;
         return isKnown ? null : Handlers.DescribeMissing("command", command);
     }
-
-    CommandRoute ITypedSlots.GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) => CommandRoute.Evaluate;
-
-    ReadOnlyMemory<byte> ITypedSlots.GetExtensions(int slot) => default;
-
-    TransactionTarget? ITypedSlots.FindTarget(ReadOnlySpan<byte> extensions) => new(this);
 
     /// <summary>Returns the library's command that is due, which begins an epoch or is a step of a backfill; or null.</summary>
     /// <param name="level">How this server stores rows.</param>
@@ -164,7 +144,7 @@ public abstract partial class TypedStateMachine
             return new Apply(EffectFormat.WriteMaintenance(isBackfill: false));
         }
 
-        var isDue = mayBackfill && !level.HasConflict && IsBackfillDue(level);
+        var isDue = mayBackfill && !level.HasConflict && GetBackfill(level).IsDue;
         return isDue ? new Apply(EffectFormat.WriteMaintenance(isBackfill: true)) : null;
     }
 
@@ -193,7 +173,7 @@ public abstract partial class TypedStateMachine
     }
 
     /// <inheritdoc cref="StateSchema.Compare" path="/summary"/>
-    /// <param name="catalog">The schemas of this state, or of any others of the application.</param>
+    /// <param name="catalog">The schemas of this state, or of a backup or a recording.</param>
     /// <param name="outbox">This release's handlers of messages; null to leave the messages out.</param>
     internal SchemaVerdict Compare(SchemaCatalog catalog, OutboxTarget? outbox)
     {
@@ -206,7 +186,10 @@ public abstract partial class TypedStateMachine
         return effects.Aggregate(Schema.Compare(catalog), SchemaVerdict.Combine);
     }
 
-    /// <summary>Connects a typed state machine to the feed of its server or slot. Other state machines are left alone.</summary>
+    /// <summary>Returns a typed state machine itself, or the one in a test's wrapper; null for any other.</summary>
+    internal static TypedStateMachine? Unwrap(IStateMachine? machine) => (machine as ITypedSource)?.Machine as TypedStateMachine;
+
+    /// <summary>Connects a typed state machine to the feed of its server. Other state machines are left alone.</summary>
     /// <param name="machine">A new state machine.</param>
     /// <param name="feed">The feed; null if the group cannot be watched.</param>
     internal static IStateMachine Attach(IStateMachine machine, ChangeFeed? feed)
@@ -223,11 +206,14 @@ public abstract partial class TypedStateMachine
     /// Refuses a state machine whose types or initial state cannot be stored, before it has accepted a command.
     /// </summary>
     /// <exception cref="RaftConfigurationException">It is refused.</exception>
-    internal TypedStateMachine Validate()
+    internal TypedStateMachine Validate() => Declare(() =>
     {
-        _ = GetInitialRows();
+        Schema.Validate();
+        var transaction = new Transaction(new RowTree(), LocalLevel);
+        Schema.WriteInitialState(transaction);
+        _ = transaction.GetWrites();
         return this;
-    }
+    });
 
     /// <summary>Creates a state machine for its declarations, and refuses a factory that a server could not use.</summary>
     /// <inheritdoc cref="Validate" path="/exception"/>
@@ -250,15 +236,6 @@ public abstract partial class TypedStateMachine
         }
     }
 
-    /// <inheritdoc cref="Validate" path="/exception"/>
-    internal StoredRow[] GetInitialRows() => Declare(() =>
-    {
-        Schema.Validate();
-        var transaction = new Transaction(new RowTree(), LocalLevel);
-        Schema.WriteInitialState(transaction);
-        return transaction.GetWrites();
-    });
-
     /// <summary>Returns the check of the applied rows, and begins it if they are new.</summary>
     /// <param name="build">See <see cref="SchemaLevel.Build"/>. It must be the same in each call.</param>
     internal DataCheck GetCheck(string build) => Rows.Check ??= CreateCheck(build);
@@ -269,13 +246,6 @@ public abstract partial class TypedStateMachine
     internal ulong IdentifyBuild(string build) => Schema.IdentifyBuild($"{build} {GetType()}");
 
     internal Backfill GetBackfill(SchemaLevel level) => new(Schema, GetCheck(level.Build), level);
-
-    /// <summary>
-    /// Returns whether the backfill has work to do. A slot without rows is skipped, and so gets no <see cref="WriterStamp"/> from
-    /// the backfill: checking it again takes no time, and a partition may have a thousand such slots.
-    /// </summary>
-    internal bool IsBackfillDue(SchemaLevel level) =>
-        (Rows.Sizes.HasTableRows || !IsInitializedLazily) && GetBackfill(level).IsDue;
 
     /// <summary>Makes a transaction the one that the state and its tables use.</summary>
     internal Transaction Begin(Transaction transaction)
@@ -291,14 +261,9 @@ public abstract partial class TypedStateMachine
         : null;
 
     /// <summary>Begins a read-only transaction on the rows of this instance, or of another.</summary>
-    internal Transaction BeginRead(IRowReader rows, ILocalIndexes? indexes, bool isInitialized, bool hasServed)
+    internal Transaction BeginRead(IRowReader rows, ILocalIndexes? indexes, bool hasServed)
     {
         var transaction = Begin(new Transaction(rows, LocalLevel with { HasServed = hasServed }) { LocalIndexes = indexes });
-        if (!isInitialized)
-        {
-            Schema.WriteInitialState(transaction);
-        }
-
         transaction.IsReadOnly = true;
         return transaction;
     }
@@ -377,13 +342,6 @@ public abstract partial class TypedStateMachine
         }
 
         var rows = new Transaction(Rows.Store, LocalLevel);
-        if (!Rows.Header.IsInitialized)
-        {
-            Schema.WriteInitialState(rows);
-        }
-
-        // A slot's feed learns of a move or a restore only when it is read, but then it always reaches the slot's revision.
-        var lastChange = IsInitializedLazily || _feed is null ? long.MaxValue : _feed.Last;
-        return TablePage.Run(query, rows, lastChange, Rows.Header.IsInitialized);
+        return TablePage.Run(query, rows, lastChange: _feed?.Last ?? long.MaxValue);
     }
 }

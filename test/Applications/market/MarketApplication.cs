@@ -8,7 +8,6 @@ using Raft;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Locks;
-using Raft.Partitions;
 
 namespace Market;
 
@@ -22,7 +21,7 @@ public static class MarketApplication
         var builder = WebApplication.CreateBuilder(args);
         builder.Services.AddRaft(raft => raft
             .AddGroup<Tally>("stock")
-            .AddPartitionedGroup<Tally>("orders", partitions: 4)
+            .AddGroup<Tally>("orders")
             .AddDictionary<string, decimal>("prices")
             .AddLocks()
             .AddPersistence());
@@ -44,9 +43,10 @@ public static class MarketApplication
 
     private static void MapEndpoints(WebApplication app)
     {
-        app.MapPost("/stock/{item}", (string item, IRaftGroup stock) => stock.ApplyAsync(new Increment(item)));
-        app.MapPost("/orders/{customer}", (string customer, PartitionClient orders) =>
-            orders.For(customer).ApplyAsync(new Increment(customer)));
+        app.MapPost("/stock/{item}", (string item, [FromKeyedServices("stock")] IRaftGroup stock) =>
+            stock.ApplyAsync(new Increment(item)));
+        app.MapPost("/orders/{customer}", (string customer, [FromKeyedServices("orders")] IRaftGroup orders) =>
+            orders.ApplyAsync(new Increment(customer)));
         app.MapPost("/prices/{item}", (string item, IReplicatedDictionary<string, decimal> prices) =>
             prices.AddOrUpdateAsync(item, 1, price => price + 1));
 

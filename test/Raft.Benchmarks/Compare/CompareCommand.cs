@@ -29,7 +29,6 @@ internal sealed class CompareCommand(CommandOptions options, Side[] sides)
 
     private async Task RunAsync()
     {
-        Array.ForEach(sides, side => Array.ForEach(_workloads, side.RequireSupportFor));
         var seconds = _rounds * sides.Length * (_warmUp + (_workloads.Length * (WarmUpSecondsPerWorkload + (_turns * _seconds))));
         Console.WriteLine($"{_rounds * _turns} turns of {_seconds} s; done after {DateTime.Now.AddSeconds(seconds):HH:mm}");
         for (var round = 0; round < _rounds; round++)

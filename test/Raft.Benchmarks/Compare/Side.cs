@@ -1,5 +1,4 @@
 using Raft.Benchmarks.Load;
-using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
 
@@ -10,12 +9,6 @@ internal enum ClientPlacement
 {
     Leader,
     Follower,
-
-    /// <summary>Each client writes to one partition, and runs in the process of that partition's leader.</summary>
-    PartitionLeaders,
-
-    /// <summary>The clients are spread over the processes, and write to any key.</summary>
-    Anywhere,
 }
 
 /// <summary>One contestant in a benchmark comparison: a Raft implementation, or a particular build of RaftAkka.</summary>
@@ -36,9 +29,6 @@ internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
 
     public ClientPlacement Placement { get; init; }
 
-    /// <summary>The number of partitions, if <see cref="Placement"/> refers to them; otherwise 0.</summary>
-    public int Partitions { get; init; }
-
     /// <summary>The milliseconds that a command must take at least; a faster one shows that the disk is not slow.</summary>
     public int MinLatency { get; init; }
 
@@ -53,43 +43,15 @@ internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
     public static Side DotNext(int servers) =>
         new("DotNext", directory => new DotNextGroup(directory, servers, DotNextGroup.DefaultTimeouts));
 
-    /// <exception cref="UsageException">The side cannot run the workload.</exception>
-    public void RequireSupportFor(ComparedWorkload workload)
-    {
-        if (Partitions > 0 && !(workload.IsOnCurve && workload.Clients % Partitions == 0))
-        {
-            throw new UsageException($"{Name} cannot run '{workload.Name}'; use --workloads 64,1024");
-        }
-    }
-
-    /// <summary>Runs a workload wherever the leaders are now.</summary>
+    /// <summary>Runs a workload wherever the leader is now.</summary>
     public async Task<WorkloadResult> RunAsync(ProcessGroup group, ComparedWorkload workload, long seconds)
     {
-        var result = await (Partitions > 0 ? RunOnPartitionsAsync(group, workload, seconds) : RunOnGroupAsync());
+        var leader = await group.LeaderAsync();
+        var node = Placement == ClientPlacement.Leader ? leader : group.Running.First(other => other != leader);
+        var result = WorkloadResult.Decode(
+            await node.AskAsync($"{Load} {workload.Clients} {workload.Bytes} {workload.PercentReads} 0 {seconds}"));
         return result.P50 < MinLatency
             ? throw new InvalidOperationException($"{Name} was faster than its fsync, so the preloaded library had no effect")
             : result;
-
-        async Task<WorkloadResult> RunOnGroupAsync()
-        {
-            var leader = await group.LeaderAsync();
-            var node = Placement == ClientPlacement.Leader ? leader : group.Running.First(other => other != leader);
-            return WorkloadResult.Decode(
-                await node.AskAsync($"{Load} {workload.Clients} {workload.Bytes} {workload.PercentReads} 0 {seconds}"));
-        }
-    }
-
-    private async Task<WorkloadResult> RunOnPartitionsAsync(ProcessGroup group, ComparedWorkload workload, long seconds)
-    {
-        var led = await PartitionLeaders.AwaitAsync(group, Partitions, mustBeBalanced: group is PartitionProcesses);
-        var responses = await Task.WhenAll(group.Running.Select((node, index) => node.AskAsync(
-            Placement == ClientPlacement.Anywhere
-                ? $"write {seconds} {(workload.Clients + index) / group.Count} {PartitionClients.AnyPartition}"
-                : $"write {seconds} {workload.Clients / Partitions} {string.Join(' ', led[index])}".TrimEnd())));
-        return WorkloadResult.Combine(
-        [
-            .. responses.SelectMany(static response => response.Split('|', StringSplitOptions.RemoveEmptyEntries))
-                .Select(WorkloadResult.Decode),
-        ]);
     }
 }

@@ -1,5 +1,4 @@
 using Raft.Benchmarks.Load;
-using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
 
@@ -13,14 +12,13 @@ internal sealed class SideCatalog(string hocon) : IDisposable
         client, follower: RaftClient in the leader's or a follower's process; tls, sqlite, five: variants of client
         records: RaftClient sends records to a typed state machine; dotnext-records: DotNext with the same JSON
         actors: actors that send to the node; json, hyperion: the same with records as commands
-        group: one group of AddRaft; partitions: eight, with clients at their leaders; anywhere: eight, with any key
+        group: one group of AddRaft
         archived: group, with its log archived to a folder
-        slow-group, slow-partitions: with 5 ms per fsync (needs cc)
-        dotnext, kommander, kommander-partitions: other libraries
+        slow-group: group, with 5 ms per fsync (needs cc)
+        dotnext, kommander: other libraries
         """;
 
     private const int Servers = 3;
-    private const int Partitions = 8;
 
     private readonly Lazy<SlowSync> _slowDisk = new();
 
@@ -42,36 +40,28 @@ internal sealed class SideCatalog(string hocon) : IDisposable
             "records" => Client(Booking.TypedSettings),
             "actors" => Side.Ours(name, Servers, hocon, executable),
             "json" or "hyperion" => Side.Ours(name, Servers, $"{Booking.SettingsFor(kind)}\n{hocon}", executable),
-            "group" or "slow-group" or "archived" => Hosted(0, ClientPlacement.PartitionLeaders),
-            "partitions" or "slow-partitions" => Hosted(Partitions, ClientPlacement.PartitionLeaders),
-            "anywhere" => Hosted(Partitions, ClientPlacement.Anywhere),
+            "group" or "slow-group" or "archived" => Hosted(),
             "dotnext" => Side.DotNext(Servers),
             "dotnext-records" => new(name, static directory =>
                 new DotNextGroup(directory, Servers, DotNextGroup.DefaultTimeouts) { SendsRecords = true }),
             "kommander" => new("Kommander", static directory => new KommanderGroup(directory, Servers)),
-            "kommander-partitions" => new(name, static directory => new KommanderGroup(directory, Servers, Partitions))
-            {
-                Placement = ClientPlacement.PartitionLeaders,
-                Partitions = Partitions,
-            },
             _ => throw new UsageException($"--sides {text}: use some of these\n{Usage}"),
         };
 
         Side Client(string settings, int servers = Servers) =>
             Side.Ours(name, servers, $"{settings}\n{hocon}", executable) with { Load = Side.ByCalls };
 
-        Side Hosted(int partitions, ClientPlacement placement)
+        Side Hosted()
         {
-            var disk = kind.StartsWith("slow-", StringComparison.Ordinal) ? _slowDisk.Value : null;
+            var disk = kind == "slow-group" ? _slowDisk.Value : null;
             return new(name, NewGroup)
             {
-                Placement = placement,
-                Partitions = Math.Max(1, partitions),
+                Load = Side.ByCalls,
                 MinLatency = disk is null ? 0 : SlowSync.Milliseconds,
             };
 
-            PartitionProcesses NewGroup(string directory) =>
-                new(directory, Servers, partitions, hocon, disk, executable) { IsArchived = kind == "archived" };
+            HostedProcesses NewGroup(string directory) =>
+                new(directory, Servers, hocon, disk, executable) { IsArchived = kind == "archived" };
         }
     }
 

@@ -70,7 +70,7 @@ internal sealed class EntityNode(ActorSystem system)
 
     private async Task<string> FillAsync(int events, int bytes)
     {
-        var (group, writer) = (RaftPersistence.Get(system).Groups.All[0], Guid.NewGuid().ToString());
+        var (group, writer) = (RaftPersistence.Get(system).Group, Guid.NewGuid().ToString());
         var (payload, perEntity) = (System.Security.Cryptography.RandomNumberGenerator.GetBytes(bytes), 1 + (200_000 / bytes));
         ImmutableArray<EventData> history =
             [.. Enumerable.Range(1, perEntity).Select(number => new EventData(number, 0, 4, "", "", payload, []))];
@@ -111,7 +111,7 @@ internal sealed class EntityNode(ActorSystem system)
     /// </summary>
     private async Task<WorkloadResult> AppendAsync(int entities, int number)
     {
-        var (group, writer, clock) = (RaftPersistence.Get(system).Groups.All[0], Guid.NewGuid().ToString(), Stopwatch.StartNew());
+        var (group, writer, clock) = (RaftPersistence.Get(system).Group, Guid.NewGuid().ToString(), Stopwatch.StartNew());
         var data = new EventData(number, DateTime.UtcNow.Ticks, 4, string.Empty, string.Empty, BenchmarkEntity.Payload, []);
         var commands = Enumerable.Range(0, entities).Shuffle().Chunk(500).ToArray();
         var latencies = new double[commands.Length];

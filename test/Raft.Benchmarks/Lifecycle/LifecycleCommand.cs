@@ -1,5 +1,4 @@
 using Raft.Benchmarks.Entities;
-using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Lifecycle;
@@ -8,7 +7,7 @@ namespace Raft.Benchmarks.Lifecycle;
 internal static class LifecycleCommand
 {
     private static readonly string[] Names =
-        ["kill", "stop", "client", "records", "entities", "partitions", "memory", "growth", "bulk", "move", "entity-backup"];
+        ["kill", "stop", "client", "records", "entities", "memory", "growth", "bulk", "entity-backup"];
 
     public static Task<int> RunAsync(string[] arguments) => Experiments.RunAsync("lifecycle", arguments, Names, 20, Create);
 
@@ -20,7 +19,6 @@ internal static class LifecycleCommand
             "kill" or "stop" => new HostFailover(new HttpHosts(directory, host), isGraceful: name == "stop"),
             "memory" or "growth" => new HostMemory(directory, host, isLarge: name == "growth"),
             "bulk" => new StateTransfers(directory, host, options.Bytes("size", 512L << 20)),
-            "move" => new SlotMove(directory, Experiments.BenchmarksOf(build), options.Bytes("size", 256L << 20)),
             "entity-backup" => new EntityBackup(directory, Experiments.BenchmarksOf(build), options.Bytes("size", 2L << 30)),
             _ => new NodeFailover(name, directory, Experiments.BenchmarksOf(build)),
         };

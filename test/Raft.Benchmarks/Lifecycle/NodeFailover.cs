@@ -2,17 +2,13 @@ using System.Diagnostics;
 using Raft.Benchmarks.Entities;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Load;
-using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Lifecycle;
 
-/// <summary>
-/// The pause after a leader is killed, for a client of bytes or records, an entity, or 16 quiescent partitions.
-/// </summary>
+/// <summary>The pause after a leader is killed, for a client of bytes or records, or for an entity.</summary>
 internal sealed class NodeFailover(string kind, string directory, string executable) : IExperiment
 {
-    private const int Partitions = 16;
     private const string UsesClient = "benchmark.probe-client-timeout = 10s";
 
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
@@ -21,8 +17,7 @@ internal sealed class NodeFailover(string kind, string directory, string executa
     {
         "client" => new NodeGroup(directory, 3, UsesClient, executable),
         "records" => new NodeGroup(directory, 3, $"{UsesClient}\n{Booking.TypedSettings}", executable),
-        "entities" => new EntityProcesses(directory, string.Empty, executable: executable),
-        _ => new PartitionProcesses(directory, 3, Partitions, string.Empty, executable: executable),
+        _ => new EntityProcesses(directory, string.Empty, executable: executable),
     };
 
     public async Task<(string, double)[]> RunAsync()
@@ -35,7 +30,6 @@ internal sealed class NodeFailover(string kind, string directory, string executa
         return _group switch
         {
             EntityProcesses => [("write pause, ms", await KillBesideEntityAsync())],
-            PartitionProcesses => [("until all have leaders, ms", await KillPartitionsAsync())],
             _ => [("write pause, ms", await FailoverCommand.KillLeaderAsync(_group, usesClient: true, Rest))],
         };
     }
@@ -57,19 +51,6 @@ internal sealed class NodeFailover(string kind, string directory, string executa
         var restarted = _group.Start(leader);
         await HttpHosts.UntilAsync(async () => await restarted.AskAsync("position") != "-1");
         await Task.Delay(Rest);
-        return pause;
-    }
-
-    private async Task<double> KillPartitionsAsync()
-    {
-        var led = await PartitionLeaders.AwaitAsync(_group, Partitions, mustBeBalanced: true);
-        var victim = led.Index().MaxBy(static server => server.Item.Length).Index;
-        var clock = Stopwatch.StartNew();
-        _group.Kill(victim);
-        await PartitionLeaders.AwaitAsync(_group, Partitions);
-        var pause = clock.Elapsed.TotalMilliseconds;
-        _group.Start(victim);
-        await Task.Delay(4 * Rest);
         return pause;
     }
 }

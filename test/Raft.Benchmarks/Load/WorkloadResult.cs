@@ -23,12 +23,6 @@ internal sealed record WorkloadResult(
         return new WorkloadResult(sorted.Length, failures, seconds, At(0.5), At(0.9), At(0.99), At(0.999), At(1));
     }
 
-    /// <summary>Combines concurrent workloads. Each percentile is the worst one's, which bounds the true value.</summary>
-    public static WorkloadResult Combine(WorkloadResult[] parts) => new(
-        parts.Sum(static part => part.Operations), parts.Sum(static part => part.Failures),
-        parts.Max(static part => part.Seconds), parts.Max(static part => part.P50), parts.Max(static part => part.P90),
-        parts.Max(static part => part.P99), parts.Max(static part => part.P999), parts.Max(static part => part.Max));
-
     public string Encode() =>
         string.Create(
             CultureInfo.InvariantCulture, $"{Operations} {Failures} {Seconds:R} {P50:R} {P90:R} {P99:R} {P999:R} {Max:R}");

@@ -6,8 +6,7 @@ namespace Raft.Benchmarks.Peers;
 /// <summary>A group of Kommander server processes.</summary>
 /// <param name="directory">The directory for their files.</param>
 /// <param name="servers">The number of servers.</param>
-/// <param name="partitions">The number of partitions.</param>
-internal sealed class KommanderGroup(string directory, int servers, int partitions = 1) : ProcessGroup(directory, servers)
+internal sealed class KommanderGroup(string directory, int servers) : ProcessGroup(directory, servers)
 {
     protected override string[] CommandOf(int index) =>
     [
@@ -15,7 +14,6 @@ internal sealed class KommanderGroup(string directory, int servers, int partitio
         "kommander-node",
         Directory.CreateDirectory(DirectoryOf(index)).FullName,
         index.ToString(CultureInfo.InvariantCulture),
-        partitions.ToString(CultureInfo.InvariantCulture),
         .. Ports.Select(static port => port.ToString(CultureInfo.InvariantCulture)),
     ];
 }

@@ -22,8 +22,8 @@ namespace Raft.Benchmarks.Peers;
 /// </summary>
 internal sealed class KommanderNode
 {
-    // Kommander keeps its own configuration in partition 0.
-    private const int Partition = 1;
+    // The ID of the only Raft group. Kommander keeps its own configuration in group 0.
+    private const int GroupId = 1;
 
     // This limit is higher than any workload needs. With its default limits (2048 and 4096), Kommander would reject commands.
     private const int MaxOutstanding = 16 * 1024;
@@ -43,17 +43,14 @@ internal sealed class KommanderNode
         };
     }
 
-    /// <summary>
-    /// Runs the server. The arguments are the directory, the server's index, the number of partitions, and the ports of all
-    /// servers.
-    /// </summary>
+    /// <summary>Runs the server. The arguments are the directory, the server's index, and the ports of all servers.</summary>
     public static async Task<int> RunAsync(string[] options)
     {
-        var ports = options[3..].Select(Parse).ToArray();
+        var ports = options[2..].Select(Parse).ToArray();
         var port = ports[Parse(options[1])];
         var logger = NullLogger<IRaft>.Instance;
         using var raft = new RaftManager(
-            Settings(port, Parse(options[2])),
+            Settings(port),
             new StaticDiscovery([.. ports.Where(other => other != port).Select(AddressOf)]),
             new RocksDbWAL(options[0], "log", logger, syncWrites: true),
             new GrpcCommunication(),
@@ -75,12 +72,12 @@ internal sealed class KommanderNode
     /// Returns Kommander's defaults, except that TLS is off and the limits allow many outstanding commands. By default, a
     /// server fsyncs entries before they count as replicated, and does not fsync again for the commit marker.
     /// </summary>
-    private static RaftConfiguration Settings(int port, int partitions) => new()
+    private static RaftConfiguration Settings(int port) => new()
     {
         NodeId = port,
         Host = IPAddress.Loopback.ToString(),
         Port = port,
-        InitialPartitions = partitions,
+        InitialPartitions = 1,
         GrpcScheme = "http://",
         TransportSecurity = new RaftTransportSecurityOptions { RequireTls = false },
         MaxQueuedClientProposalsPerPartition = MaxOutstanding,
@@ -111,9 +108,6 @@ internal sealed class KommanderNode
     private async Task<string> HandleCommandAsync(string[] command) => command switch
     {
         ["status"] => (await StatusAsync()).Encode(),
-        ["leads"] => string.Join(' ', await GetLedPartitionsAsync()),
-        ["write", .. var arguments] =>
-            await PartitionClients.RunAsync(arguments, (partition, write) => TryAsync(WriteAsync(partition, write))),
         ["mixed", var clients, var bytes, var reads, var warmUp, var seconds] =>
             (await AwaitingClients.RunAsync(
                 Parse(clients),
@@ -122,7 +116,7 @@ internal sealed class KommanderNode
                 Parse(warmUp),
                 Parse(seconds),
                 () => TryAsync(ReadAsync()),
-                write => TryAsync(WriteAsync(Partition, write)))).Encode(),
+                write => TryAsync(WriteAsync(write)))).Encode(),
         [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
         _ => $"unknown command {command[0]}",
     };
@@ -130,26 +124,12 @@ internal sealed class KommanderNode
     private static int Parse(string number) => int.Parse(number, CultureInfo.InvariantCulture);
 
     private async Task<NodeStatus> StatusAsync() => new(
-        await _raft.AmILeaderQuick(Partition) ? "Leader" : "Follower",
-        _raft.GetPartitionTerm(Partition),
-        _raft.GetCommitIndex(Partition),
+        await _raft.AmILeaderQuick(GroupId) ? "Leader" : "Follower",
+        _raft.GetPartitionTerm(GroupId),
+        _raft.GetCommitIndex(GroupId),
         Volatile.Read(ref _count),
         0,
         0);
-
-    private async Task<List<int>> GetLedPartitionsAsync()
-    {
-        var led = new List<int>();
-        foreach (var partition in Enumerable.Range(Partition, _raft.Configuration.InitialPartitions))
-        {
-            if (await _raft.AmILeaderQuick(partition))
-            {
-                led.Add(partition);
-            }
-        }
-
-        return led;
-    }
 
     private static async Task<bool> TryAsync(Task<bool> request)
     {
@@ -167,11 +147,11 @@ internal sealed class KommanderNode
         // A leader that has just been acknowledged by a majority responds synchronously. Without yielding, the readers would
         // occupy all threads.
         await Task.Yield();
-        var isConfirmed = await _raft.ConfirmLeadershipAsync(Partition);
+        var isConfirmed = await _raft.ConfirmLeadershipAsync(GroupId);
         _ = Volatile.Read(ref _count);
         return isConfirmed;
     }
 
-    private async Task<bool> WriteAsync(int partition, byte[] command) =>
-        (await _raft.ReplicateLogs(partition, "benchmark", command)).Success;
+    private async Task<bool> WriteAsync(byte[] command) =>
+        (await _raft.ReplicateLogs(GroupId, "benchmark", command)).Success;
 }

@@ -15,7 +15,8 @@ internal sealed partial record Mutation
         ForProduct("low level: a state is not reopened after a failed restore", "StateMachine/Loading/StateFetcher.cs",
             "durable.ReopenIfRestoreFailed();", "") with { Needs = "durable,failing callbacks" },
         ForProduct("low level: a failure to dispose a snapshot restarts the node", "StateMachine/Replica/SnapshotGuard.cs",
-            "onDisposeFailed(failure);", "ExceptionDispatchInfo.Throw(new InvalidOperationException(failure.Message));")
+            "onDisposeFailed(failure);",
+            "System.Runtime.ExceptionServices.ExceptionDispatchInfo.Throw(new InvalidOperationException(failure.Message));")
             with { Needs = "ledger,failing callbacks" },
         ForDurableState("on disk: an upload is not synced before the commit that counts it", AppliedState,
             "Replacement.SyncUpload();", ""),

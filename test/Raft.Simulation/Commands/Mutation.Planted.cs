@@ -26,7 +26,7 @@ internal sealed partial record Mutation
         ForTyped("planted: discarded claim leaks its concurrency slot", "Typed/Outbox/DeliveryAttempt.cs",
             "bulkhead.Release(this);", "if (State == AttemptState.Running) { bulkhead.Release(this); }"),
         ForTyped("planted: ordering key does not wait for its attempt across terms", "Typed/Outbox/OutboxRelay.cs",
-            "return isServed && _attempts.Remove(current.Key);", "return _attempts.Remove(current.Key);"),
+            "return _outbox.IsServed && _attempts.Remove(current.Key);", "return _attempts.Remove(current.Key);"),
         new("planted: lease is trusted again after an abandoned transfer", "Node/Leader/LeaderReads.cs",
             "&& !leadership.HasSentTimeoutNow", "&& !(leadership.HasSentTimeoutNow && leadershipTransfer.IsInProgress)"),
         new("planted: truncation keeps a configuration at its first index", "Node/Membership/ConfigurationHistory.cs",

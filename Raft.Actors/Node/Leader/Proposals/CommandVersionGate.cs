@@ -18,23 +18,19 @@ internal sealed class CommandVersionGate(
     /// <summary>Whether every member supports a higher version, which has not been appended yet.</summary>
     public bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
 
-    /// <inheritdoc cref="RaftStatus.ConfirmedVersion"/>
-    public int ConfirmedVersion =>
-        IsRaiseDue && FindUnconfirmedRelease() is null ? FindCommonVersion() : state.Configuration.StateMachineVersion;
-
     /// <summary>
     /// Returns a configuration with the highest version that every member has recently announced, or null if that is not
     /// above the current version, or if a member may still have to be rolled back.
     /// </summary>
     public Configuration? NextConfiguration()
     {
-        var configuration = state.Configuration;
-        var next = Math.Min(ConfirmedVersion, machine.Profile.Layer?.ApprovedVersion ?? int.MaxValue);
-        if (next <= configuration.StateMachineVersion)
+        if (!IsRaiseDue || FindUnconfirmedRelease() is not null)
         {
             return null;
         }
 
+        var configuration = state.Configuration;
+        var next = FindCommonVersion();
         effects.Logger.Info(
             "{Server} raised the group's command version to {Version} (from {PreviousVersion}), which every member supports. "
             + "From now on, a server whose state machine does not support it cannot serve clients",
@@ -62,12 +58,6 @@ internal sealed class CommandVersionGate(
             return $"the command requires state machine version {required}, but the group stays at "
                 + $"{configuration.StateMachineVersion} until {unconfirmed.Id} has found that its release can read the state; "
                 + "check that server's readiness";
-        }
-
-        if (ConfirmedVersion >= required && machine.Profile.Layer?.ApprovedVersion < required)
-        {
-            return $"the command requires state machine version {required}, but the partition stays at "
-                + $"{configuration.StateMachineVersion} until all others have passed the data check too; see 'raftctl status'";
         }
 
         var behind = configuration.Servers

@@ -78,7 +78,7 @@ internal sealed class ProposalValidator(
             return new TooLarge(size, limit);
         }
 
-        if (apply.IsRestricted && profile.OperatorRule?.RequiresOperator(data.Bytes.Span, apply.Extensions.Span) == true)
+        if (apply.IsRestricted && profile.OperatorRule?.RequiresOperator(data.Bytes.Span) == true)
         {
             return new InvalidRequest("this command requires the role operate; see raft.tls.roles on the servers");
         }
@@ -90,14 +90,14 @@ internal sealed class ProposalValidator(
 
         var error = apply.Session?.ValidationError
             ?? GetKeyRejection(apply, data)
-            ?? profile.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes, apply.Extensions.Span);
+            ?? profile.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes);
         return error is null ? null : new InvalidRequest(error);
     }
 
     /// <summary>Entities are restored by an operator's commands. A typed state machine's would start its timers.</summary>
     private bool MayBeRestore(Apply apply, EncodedPayload data) =>
         machine.Profile is { HasTransactions: false, OperatorRule: { } rule }
-        && rule.RequiresOperator(data.Bytes.Span, apply.Extensions.Span);
+        && rule.RequiresOperator(data.Bytes.Span);
 
     private string? GetKeyRejection(Apply apply, EncodedPayload data) =>
         apply.IdempotencyKey is null || (machine.Profile.HasTransactions && data.IsObject)

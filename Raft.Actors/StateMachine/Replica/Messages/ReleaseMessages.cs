@@ -21,7 +21,4 @@ internal sealed record DataChecked(ReleaseFitness Fitness, string? Conflict) : I
 
     /// <summary>The checks, index builds and migrations that are not finished.</summary>
     public ImmutableArray<DataProgress> Progress { get; init; } = [];
-
-    /// <summary>Identifies the schemas of a partition's data; 0 in any other group.</summary>
-    public ulong SchemaDigest { get; init; }
 }

@@ -79,16 +79,10 @@ internal readonly record struct ClientQuery(
 /// <param name="Restore">The manual snapshot restore in progress at that index; null if there is none.</param>
 internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 {
-    /// <summary>
-    /// Returns the reason why the state at this index forbids removing a server, or null if removal is allowed. Set only if
-    /// the state machine implements <see cref="IRemovalGuard"/>.
-    /// </summary>
-    public Func<ServerId, string?>? RemovalCheck { get; init; }
-
     /// <summary>The total time that the state machine has spent applying commands since it was created.</summary>
     public TimeSpan ApplyTime { get; init; }
 
-    /// <summary>Whether a state is arriving through the log, as the upload of a restore or as moved slots.</summary>
+    /// <summary>Whether a state is arriving through the log, as the upload of a restore.</summary>
     public bool IsStaging { get; init; }
 }
 

@@ -48,9 +48,9 @@ public sealed class RecordFormatTests
     [InlineData("r.v", """[1, -1]""", "invalid LeaderVerified")]
     [InlineData("r.v", """[1, -9000000000]""", "invalid LeaderVerified")]
     [InlineData("r.sr", """[1, 1, 2147483648]""", "invalid SessionRegistered")]
-    [InlineData("r.l", """[1, "n1", null, false, ["name", null]]""", "Requests is missing")]
-    [InlineData("r.l", """[1, "n1", null, false, ["name", [null]]]""", "invalid LeaderInfo")]
-    [InlineData("r.l", """[1, "n1", null, null]""", "IsPartitioned is missing")]
+    [InlineData("r.l", """[1, "n1", null, ["name", null]]""", "Requests is missing")]
+    [InlineData("r.l", """[1, "n1", null, ["name", [null]]]""", "invalid LeaderInfo")]
+    [InlineData("r.v", """[1, null]""", "Index is missing")]
     public void Value_outside_the_bounds_of_its_type_is_refused(string manifest, string json, string reason)
     {
         byte[] bytes = [ReplyFormat.Version, .. MessagePackSerializer.ConvertFromJson(json)];

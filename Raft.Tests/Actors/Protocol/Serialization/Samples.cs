@@ -186,7 +186,6 @@ internal static class Samples
         ("LeaderVerified", new LeaderVerified(5, 128)),
         ("LeaderInfo", new LeaderInfo(5, new ServerId("n1"), "akka.tcp://raft@10.0.0.1:4053")
         {
-            IsPartitioned = true,
             Contract = new("Bank", [7]),
         }),
         ("LeaderInfo/none", new LeaderInfo(5, default, null)),
@@ -472,8 +471,6 @@ internal static class Samples
             IsReleaseUnproven = true,
             LacksState = true,
             DataProgress = [new(DataActivity.Migration, "Orders", 5, 9)],
-            SchemaDigest = 77,
-            ConfirmedVersion = 2,
             OwnQueryWait = TimeSpan.FromSeconds(2),
             LeaderPriority = 2,
             UnreachablePeers = [new ServerId("n2")],

@@ -86,11 +86,11 @@ public sealed class BootstrapPlanTests
         var description = new ServerDescription(new ServerId("n2"), Address(2), 3, true, Configuration.Empty);
         discovered.Add(description, View(1, 2, 3), Second);
         ImmutableArray<ClusterMember> members = [new(Address(1), true), new(Address(2), false), new(Address(3), true)];
-        var partitioned = View(1) with { Members = members };
-        discovered.Update(partitioned, Second);
-        Assert.Empty(discovered.FindSuperseded(partitioned));
-        discovered.Add(description with { Address = Address(3) }, partitioned, Second);
-        Assert.Equal(Address(2), Assert.Single(discovered.FindSuperseded(partitioned)));
+        var cutOff = View(1) with { Members = members };
+        discovered.Update(cutOff, Second);
+        Assert.Empty(discovered.FindSuperseded(cutOff));
+        discovered.Add(description with { Address = Address(3) }, cutOff, Second);
+        Assert.Equal(Address(2), Assert.Single(discovered.FindSuperseded(cutOff)));
         Assert.Empty(discovered.FindSuperseded(View(1, 2, 3)));
     }
 

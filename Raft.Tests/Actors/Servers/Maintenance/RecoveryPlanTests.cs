@@ -62,7 +62,7 @@ public sealed class RecoveryPlanTests
         }
     }
 
-    /// <summary>A server's directory may be replaced by an older one while its partition is being recovered.</summary>
+    /// <summary>A server's directory may be replaced by an older one while its group is being recovered.</summary>
     [Fact]
     public void Two_directories_of_one_server_are_recovered_in_different_terms()
     {

@@ -65,18 +65,14 @@ public sealed class TimedStateMachineTests
     }
 
     [Fact]
-    public void Timed_command_arrives_as_an_object_in_plain_and_partitioned_groups()
+    public void Timed_command_arrives_as_an_object()
     {
         var group = new RaftTestGroup(1, static () => new Bell(isSilenced: true), typeof(Chime));
-        var slots = new RaftTestPartitionedGroup(1, 1, static () => new Bell(isSilenced: true), typeof(Chime));
         group.Apply("start");
-        slots.Apply("key", "start");
 
         group.Advance(TimeSpan.FromSeconds(5));
-        slots.Advance(TimeSpan.FromSeconds(5));
 
         Assert.Equal(1, group.Read("chimes"));
-        Assert.Equal(1, slots.Read("key", "chimes"));
     }
 
     [Fact]

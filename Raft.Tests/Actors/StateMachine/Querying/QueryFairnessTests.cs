@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Akka.Actor.Internal;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Partitions.StateMachine;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Querying;
@@ -148,7 +147,7 @@ public sealed class QueryFairnessTests(ITestOutputHelper output) : GroupTest(out
             return null;
         }
 
-        public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([]);
+        public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(static _ => { });
 
         public IStateMachineRestore BeginRestore() => throw new NotSupportedException();
     }

@@ -27,17 +27,17 @@ public sealed class ErasureTests : IDisposable
         await using (Start(1))
         await using (Start(2))
         {
-            foreach (var name in new[] { "plain", "sharded" })
+            foreach (var name in new[] { "first", "second" })
             {
                 await first.GetDictionary<string, string>(name).SetAsync("kept", "value");
                 await first.GetDictionary<string, string>(name).SetAsync(Secret, Secret);
             }
 
-            await first.GetClient("plain").RequestAsync<SnapshotTaken>(new TakeSnapshot());
-            Directory.CreateDirectory(_directory["plain", "n1", "quarantine"]);
-            await File.WriteAllTextAsync(_directory["plain", "n1", "quarantine", "state.raftbackup"], Secret);
-            await first.GetDictionary<string, string>("plain").RemoveAsync(Secret);
-            await first.GetDictionary<string, string>("sharded").RemoveAsync(Secret);
+            await first.GetClient("first").RequestAsync<SnapshotTaken>(new TakeSnapshot());
+            Directory.CreateDirectory(_directory["first", "n1", "quarantine"]);
+            await File.WriteAllTextAsync(_directory["first", "n1", "quarantine", "state.raftbackup"], Secret);
+            await first.GetDictionary<string, string>("first").RemoveAsync(Secret);
+            await first.GetDictionary<string, string>("second").RemoveAsync(Secret);
             await first.GetClient("echo").ApplyAsync(Secret);
             Assert.InRange(FilesWithSecret().Count, 8, int.MaxValue);
 
@@ -48,8 +48,8 @@ public sealed class ErasureTests : IDisposable
 
         await using var restarted = Start(0);
         await using var other = Start(1);
-        Assert.Equal("value", (await restarted.GetDictionary<string, string>("plain").GetAsync("kept"))!.Value);
-        Assert.Equal("value", (await restarted.GetDictionary<string, string>("sharded").GetAsync("kept"))!.Value);
+        Assert.Equal("value", (await restarted.GetDictionary<string, string>("first").GetAsync("kept"))!.Value);
+        Assert.Equal("value", (await restarted.GetDictionary<string, string>("second").GetAsync("kept"))!.Value);
     }
 
     [Fact]
@@ -138,8 +138,8 @@ public sealed class ErasureTests : IDisposable
             }
             """)
         .ConfigureClients(static client => client with { Timeout = TimeSpan.FromMinutes(1) })
-        .AddDictionary<string, string>("plain", "plain")
-        .AddDictionary<string, string>("sharded", partitions: 1, "sharded")
+        .AddDictionary<string, string>("first", "first")
+        .AddDictionary<string, string>("second", "second")
         .AddGroup("echo", static () => new Echo()));
 
     private sealed class Echo : IStateMachine

@@ -52,7 +52,6 @@ public sealed class DamagedJournalTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [InlineData("keys")]
-    [InlineData("keys.p1")]
     [InlineData("entities")]
     public async Task Other_damage_is_repaired_once_the_others_have_a_leader_and_its_files_are_kept(string group)
     {
@@ -99,7 +98,7 @@ public sealed class DamagedJournalTests : IAsyncLifetime, IDisposable
         for (var key = 0; key < Keys; key++)
         {
             await DictionaryOf(0).SetAsync(key, $"marker-{key}");
-            await RaftPersistence.Get(_servers[0]).Groups.All[0]
+            await RaftPersistence.Get(_servers[0]).Group
                 .ApplyAsync<EventsAppended>(Replica.Append($"marker-{key}", 0, 1));
         }
 
@@ -146,7 +145,7 @@ public sealed class DamagedJournalTests : IAsyncLifetime, IDisposable
                     }
                     """)
                 .ConfigureClients(static client => client with { Timeout = WaitTimeout })
-                .AddDictionary<int, string>("names", partitions: Group == "keys.p1" ? 1 : 0, "keys")
+                .AddDictionary<int, string>("names", "keys")
                 .AddPersistence());
         }
     }

@@ -5,7 +5,6 @@ using Raft.Backups.Stores;
 using Raft.Hosting;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting.Backups.Archiving;
@@ -60,7 +59,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         using var decoded = ObjectCodec.Unencrypted.DecodeBackup(backup);
         var notebook = new Notebook();
         using var restore = notebook.BeginRestore();
-        await foreach (var block in new ArchiveReader(decoded).BlocksOfAsync(manifest.Groups[0].Parts[0], default))
+        await foreach (var block in new ArchiveReader(decoded).BlocksOfAsync(manifest.Groups[0].Part, default))
         {
             restore.Add(block);
         }

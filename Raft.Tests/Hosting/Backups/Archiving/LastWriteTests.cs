@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using static Raft.Tests.Hosting.Backups.Archiving.ArchivingCluster;
 
 namespace Raft.Tests.Hosting.Backups.Archiving;

@@ -8,7 +8,6 @@ using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Hosting.Backups.Stores;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 using static Raft.Tests.Hosting.Backups.Archiving.ArchivingCluster;
 
@@ -97,14 +96,16 @@ public sealed class LogArchiveTests
     public async Task New_cluster_waits_until_every_kind_of_state_is_restored_and_then_issues_higher_tokens()
     {
         await using var cluster = new ArchivingCluster();
-        cluster.Groups = static raft => Store.AddTo(raft.AddGroup("shelf", static () => new Shelf()), partitions: 1);
+        cluster.Settings = "backup.except-groups = cache";
+        cluster.Groups = static raft =>
+            Store.AddTo(raft.AddGroup("shelf", static () => new Shelf()).AddGroup("cache", static () => new BinaryCounter()));
         var store = new Store(cluster.Start().Runtime);
         await store.WriteAsync("a");
         await cluster.Runtime.GetClient("shelf").ApplyAsync(new Shelf.Add("tea", 3));
         var token = await store.TokenOfAsync("lock");
-        string[] groups = [.. cluster.Runtime.Backups.Groups.Select(static group => group.Name).Except([Store.Notes])];
+        string[] groups = [.. cluster.Runtime.Backups.Groups.Select(static group => group.Name).Except(["cache"])];
         await Task.WhenAll(groups.Select(cluster.WaitUntilArchivedAsync));
-        Assert.Contains("only the scheduled backups", (await cluster.StatusAsync(Store.Notes)).Archive!.NotArchived);
+        Assert.Contains("raft.backup.except-groups", (await cluster.StatusAsync("cache")).Archive!.NotArchived);
 
         // A graceful stop archives this write, although its segment is not due yet.
         await store.WriteAsync("b");
@@ -130,7 +131,7 @@ public sealed class LogArchiveTests
 
         store = new Store(cluster.Runtime);
         Assert.All(restored.Groups, static group => Assert.True(group.IsForeign));
-        Assert.Equal([["a", "b"], [], ["a", "b"], ["a", "b"]], await store.ReadAsync());
+        Assert.Equal([["a", "b"], ["a", "b"], ["a", "b"]], await store.ReadAsync());
         Assert.Equal(3, await cluster.Runtime.GetClient("shelf").ReadAsync(new Shelf.Count("tea")));
         Assert.True(await store.TokenOfAsync("lock") > token);
         await cluster.WriteAsync("c");
@@ -445,14 +446,14 @@ public sealed class LogArchiveTests
         var groups = cluster.Start().Runtime.Backups.Groups;
         await Task.WhenAll(groups.Select(group => cluster.WaitUntilArchivedAsync(group.Name)));
         await cluster.Client.ApplyAsync("/home");
-        await RaftPersistence.Get(cluster.Runtime).Groups.For("cart").ApplyAsync<EventsAppended>(Replica.Append("cart", 0, 2));
+        await RaftPersistence.Get(cluster.Runtime).Group.ApplyAsync<EventsAppended>(Replica.Append("cart", 0, 2));
         await Task.WhenAll(groups.Select(static group => group.Client.VerifyReplicasAsync()));
         await cluster.Client.ApplyAsync("/home");
         await cluster.RestartAsync(losesDisks: true);
 
         var restored = await cluster.RestoreAsync(ArchiveTarget.Latest);
 
-        Assert.Equal(2, restored.Groups[1].Parts[0].Events);
+        Assert.Equal(2, restored.Groups[1].Part.Events);
         Assert.Equal(2L, (await cluster.Client.ReadAsync("/home")).Result);
     }
 
@@ -534,7 +535,7 @@ public sealed class LogArchiveTests
         await shelf.ApplyAsync(new Shelf.Add("tea", 3));
         await shelf.ApplyAsync(new Shelf.Clear("tea"));
         await cluster.Runtime.GetDictionary<string, string>("names").SetAsync("ada", "Ada");
-        await RaftPersistence.Get(cluster.Runtime).Groups.For("cart").ApplyAsync<EventsAppended>(Replica.Append("cart", 0, 2));
+        await RaftPersistence.Get(cluster.Runtime).Group.ApplyAsync<EventsAppended>(Replica.Append("cart", 0, 2));
         var now = new ArchiveTarget { Time = DateTimeOffset.UtcNow };
 
         var mistake = Assert.Single(await archive.ListCommandsAsync("shelf", now, TimeSpan.FromMinutes(1), match: "REMOVED"));

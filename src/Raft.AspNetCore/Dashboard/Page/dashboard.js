@@ -79,8 +79,6 @@ function operations(member, data) {
   if (member.votes && member.role === 'follower') {
     add('Make leader', `Transfer leadership to ${member.id}?`, 'POST', `/leader?to=${id}`);
   }
-  // A partition's replicas are placed automatically.
-  if (data.isPartition) return cell;
   // The last voter can neither be demoted nor removed.
   if (member.votes && data.members.filter(one => one.votes).length === 1) return cell;
   if (member.votes) add('Demote', `Demote ${member.id} to nonvoter? It keeps its data.`, 'POST', `/members/${id}/demote`);
@@ -187,36 +185,16 @@ function showServer(data) {
 
 function fillTable(table, items, columns, isBad) {
   table.replaceChildren();
-  if (!items) return;
   table.createTHead().insertRow().append(...Object.values(columns).map(title => element('th', title)));
   table.createTBody().append(...items.map(item => {
     const row = element('tr', '');
     row.append(...Object.entries(columns).map(([key, title]) => {
       const cell = element('td', '', { 'data-name': title, class: isBad(item, key) ? 'bad' : '' });
-      cell.append(item[key] instanceof Node ? item[key] : [item[key] ?? '?'].flat().join(', '));
+      cell.append(item[key]);
       return cell;
     }));
     return row;
   }));
-}
-
-// Polled separately, because this request takes a second and needs a quorum.
-async function pollPartitions(group) {
-  const data = await send('GET', '/partitions', 20000).then(response => response.json())
-    .catch(() => ({ error: 'This server is not responding.' }));
-  find('partition-trouble').textContent = data.error ?? data.partitions.filter(partition => partition.problem)
-    .map(partition => `Partition ${partition.id}, on ${partition.problem}`)
-    .concat(data.reshapingError ? [`The last split or merge was given up: ${data.reshapingError}`] : []).join('. ');
-  const withLink = partition => partition.replicas.length === 0 ? partition
-    : { ...partition, id: element('a', partition.id, { href: `?group=${encodeURIComponent(`${group}.p${partition.id}`)}` }) };
-  fillTable(find('partitions'), data.partitions?.map(withLink), {
-    id: 'Partition', slots: 'Slots', leader: 'Leader', entriesPerSecond: 'Entries per second', replicas: 'Replicas',
-    behind: 'Behind', plans: 'Plans',
-  }, partition => partition.problem || (partition.slots > 0 && !partition.leader));
-  fillTable(find('partition-servers'), data.servers,
-    { id: 'Server', state: 'State', zone: 'Zone', use: 'Use', replicas: 'Replicas', leaders: 'Leaders' },
-    server => server.state === 'unreachable');
-  setTimeout(pollPartitions, 2000, group);
 }
 
 // The leader's last status is kept for a moment, but must not contradict a survey that has found it or its quorum gone.
@@ -233,8 +211,7 @@ function show(data) {
   find('group').textContent = data.group ?? 'Raft';
   find('groups').replaceChildren(...(data.groups ?? []).filter(name => name !== data.group)
     .map(name => element('a', name, { href: `?group=${encodeURIComponent(name)}` })));
-  const source = data.isForwarded ? `Reported by ${data.server}, without history, because this server has no replica.`
-    : `Served by ${data.server ?? 'a server'}.`;
+  const source = `Served by ${data.server ?? 'a server'}.`;
   find('summary').textContent = data.wasRemoved
     ? `${data.server} was removed from the group and no longer receives updates. Open the dashboard of a member: `
       + `${data.members.map(member => member.id).join(', ')}. You can add ${data.server} back from there.`
@@ -242,19 +219,12 @@ function show(data) {
     : `No leader is known in term ${data.term ?? '?'}. ${source}`;
   find('summary').className = data.leader || data.wasRemoved ? '' : 'bad';
   document.body.classList.toggle('may-operate', data.mayOperate && !data.wasRemoved);
-  find('add').hidden = data.isPartition;
   [...find('add').elements].forEach(control => control.disabled = !hasQuorum(data));
   find('needs-leader').hidden = hasQuorum(data) || !data.mayOperate || data.wasRemoved;
-  find('take-snapshot').hidden = data.isForwarded;
-  find('server-title').textContent = data.isForwarded ? 'Reporting replica' : 'This server';
 
   // Do not replace the rows while a button is pressed, or the click would be lost.
   if (!find('members').matches(':active')) {
     find('members').replaceChildren(...(data.members ?? []).map(member => memberRow(member, data)));
-  }
-  if (data.isPartitioned && data.server && find('partitioned').hidden) {
-    find('partitioned').hidden = false;
-    pollPartitions(data.group);
   }
   showHistory(data);
   showServer(data);

@@ -36,15 +36,13 @@ const call = (method, path, parameters = {}) =>
 // A request does a limited amount of work, so its page may be empty although the list continues.
 async function readPage(path, member, unwrap = body => body) {
   let page = { cursor };
-  const reach = [];
   do {
     page = unwrap(await call('GET', path, { ...filters, limit: pageSize, cursor: page.cursor }));
-    reach.push(...page.reach ?? []);
   } while (page.cursor && !page[member].length);
   const here = { view, table, ...filters };
   find('pages').replaceChildren(
     cursor ? link('First page', here) : '', page.cursor ? link('Next page', { ...here, cursor: page.cursor }) : '');
-  return { items: page[member], reach };
+  return { items: page[member], reach: page.reach };
 }
 
 function json(value) {
@@ -54,7 +52,7 @@ function json(value) {
   return container('details', preview, element('pre', JSON.stringify(value, null, 2)));
 }
 
-// Omits the columns that are empty, such as the slot in an unpartitioned group.
+// Omits the columns that are empty, such as the key of the root state.
 function showItems(title, items, columns) {
   const shown = Object.entries(columns).filter(([, cell]) => items.some(item => cell(item) != null));
   const rows = items.map(item => container('tr', shown.map(([name, cell]) => {
@@ -101,12 +99,11 @@ function showRequests() {
 async function showRows() {
   showFilters({ key: 'Key' });
   const { items } = await readPage(`tables/${encodeURIComponent(table)}/rows`, 'rows');
-  const history = (key, slot) => link('History', { view: 'history', table, key, slot });
+  const history = key => link('History', { view: 'history', table, key });
   showItems(table, items, {
     Key: row => row.key || null,
-    Slot: row => row.slot,
     Value: row => json(row.value),
-    Changes: row => history(row.key, row.slot),
+    Changes: row => history(row.key),
   });
   if (filters.key && !items.length) find('pages').append(history(filters.key));
 }
@@ -115,12 +112,11 @@ async function showHistory() {
   const { items, reach } = await readPage(`tables/${encodeURIComponent(table)}/history`, 'changes');
   showItems(`History of ${table} ${filters.key ?? ''}`, items, {
     When: change => [date(change.at), element('small', `entry ${change.index}`)],
-    Slot: change => change.slot,
     Command: change => [change.command, ...(change.changed ?? []).map(text => element('small', text))],
     Value: change => change.removed ? 'removed' : json(change.value),
   });
-  find('note').textContent = reach.map(log => `The history of ${log.group} reaches back to entry ${log.index}`
-    + `${log.since ? ` of ${date(log.since)}` : ''}; ${log.reason}.`).join(' ');
+  find('note').textContent = !reach ? '' : `The history of ${reach.group} reaches back to entry ${reach.index}`
+    + `${reach.since ? ` of ${date(reach.since)}` : ''}; ${reach.reason}.`;
 }
 
 function actionButton(text, action) {
@@ -178,12 +174,11 @@ async function showEffects() {
   showFilters(isOutbox ? { type: 'Type', 'ordering-key': 'Ordering key' } : { type: 'Type', prefix: 'Start of the name' });
   const { items } = await readPage(view, 'next', body => body.groups[0]);
   const boxes = new Map(items.map(item => [item, element('input', '', { type: 'checkbox', 'aria-label': item.id })]));
-  const selected = () => items.filter(item => boxes.get(item).checked).map(({ id, slot }) => ({ id, slot }));
+  const selected = () => items.filter(item => boxes.get(item).checked).map(({ id }) => ({ id }));
   const detail = text => text ? element('small', text) : null;
   showItems(`${isOutbox ? 'Outbox' : 'Timers'}${filters.parked ? ': parked' : ''}`, items, {
     Select: item => boxes.get(item),
     [isOutbox ? 'Ordering key, ID' : 'Name']: item => isOutbox ? [item.orderingKey, detail(item.id)] : item.id,
-    Slot: item => item.slot,
     State: item => [element('span', item.state, { class: item.lastError ? 'bad' : '' }), detail(item.lastError)],
     Attempts: item => item.attempts,
     [isOutbox ? 'Sent' : 'Due']: item => [date(item.sentAt ?? item.dueAt), detail(item.recurrence)],

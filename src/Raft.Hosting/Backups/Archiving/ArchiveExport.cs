@@ -33,7 +33,7 @@ internal sealed class ArchiveExport(
                 groups.Add(await reader.TranslateAsync(() => ExportAsync(reader, period, share)).ConfigureAwait(false));
             }
 
-            var times = groups.ConvertAll(group => target.Time ?? group.Parts[0].Time!.Value);
+            var times = groups.ConvertAll(group => target.Time ?? group.Part.Time!.Value);
             var manifest = new BackupManifest(id, times.Min(), times.Max(), [.. groups]);
             await backup.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
             return manifest;
@@ -72,7 +72,7 @@ internal sealed class ArchiveExport(
             part = part with { Time = plan.Last.Time, Events = summary.Events, LastOffset = summary.LastOffset };
         }
 
-        return new BackupGroup(group.Name, group.Backup.Kind, [part])
+        return new BackupGroup(group.Name, group.Backup.Kind, part)
         {
             Identity = period.Timeline.Group.ToString(),
             StateMachine = header.StateMachine,

@@ -27,7 +27,7 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
     {
-        // A partition has a snapshot for each of its slots, and most are far smaller than a block.
+        // The buffer grows on demand, because a store may be far smaller than a block.
         var block = new ArrayBufferWriter<byte>();
         WriteHeader(block);
         yield return block.WrittenMemory;

@@ -119,7 +119,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
             $"{one.Kind} {Encoding.UTF8.GetString(one.Key.Span)}{(one.Condition == default ? null : " (conditional)")}";
     }
 
-    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) =>
         KeyValueQuota.IsCommand(command);
 
     /// <summary>

@@ -25,16 +25,16 @@ namespace Raft.Locks;
 /// </example>
 public sealed class CoordinationClient : IAsyncDisposable
 {
-    // Never change this number or the hash function: two releases would then map the same lock to different key slots of a
-    // partitioned group.
-    internal const int PartitionedBucketCount = 32;
-
-    private readonly OwnerRegistration[] _registrations;
+    private readonly ICoordinationGroup _group;
     private readonly CoordinationSettings _settings;
     private readonly TimeProvider _time;
     private readonly Func<string> _newName;
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingReleases _releases = new();
+
+    // Ensures that only one caller at a time starts a new incarnation.
+    private readonly SemaphoreSlim _startLock = new(1);
+    private OwnerIncarnation? _incarnation;
     private long _lastTicket;
     private int _isStopped;
 
@@ -47,32 +47,9 @@ public sealed class CoordinationClient : IAsyncDisposable
     {
     }
 
-    /// <summary>Initializes a client of a partitioned group whose state machine is a <see cref="Coordinator"/>.</summary>
-    /// <param name="clientFor">Returns the client for a partition key; pass <c>PartitionClient.For</c>.</param>
-    /// <param name="settings">The time to live and timeouts; <see langword="null"/> for the defaults.</param>
-    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    /// <remarks>
-    /// Resource names are hashed to 32 partition keys, and this process renews its registration separately under each key
-    /// that it has used. Fencing tokens increase per name, and cannot be compared across names.
-    /// </remarks>
-    public CoordinationClient(Func<string, RaftClient> clientFor, CoordinationSettings? settings = null)
-        : this(
-            Enumerable.Range(0, PartitionedBucketCount).Select(bucket => new CoordinationGroup(clientFor(KeyOfBucket(bucket)))),
-            settings ?? new(),
-            TimeProvider.System,
-            NewName)
-    {
-    }
-
     internal CoordinationClient(ICoordinationGroup group, CoordinationSettings settings, TimeProvider time, Func<string> newName)
-        : this([group], settings, time, newName)
     {
-    }
-
-    internal CoordinationClient(
-        IEnumerable<ICoordinationGroup> groups, CoordinationSettings settings, TimeProvider time, Func<string> newName)
-    {
-        _registrations = [.. groups.Select(static group => new OwnerRegistration(group))];
+        _group = group;
         _settings = settings.Validate();
         _time = time;
         _newName = newName;
@@ -110,8 +87,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         ArgumentException.ThrowIfNullOrEmpty(name);
         await _releases.WaitAsync(name).WaitAsync(cancellationToken).ConfigureAwait(false);
         var startedAt = _time.GetTimestamp();
-        var bucket = BucketOf(name);
-        var queue = new WaitQueuePoller(bucket.Group, _time, _settings.PollInterval);
+        var queue = new WaitQueuePoller(_group, _time, _settings.PollInterval);
         var incarnation = (OwnerIncarnation?)null;
         var claim = new LockClaim(name, 0);
         var isUnresolved = true;
@@ -125,13 +101,13 @@ public sealed class CoordinationClient : IAsyncDisposable
                 {
                     if (incarnation is null)
                     {
-                        incarnation = await GetIncarnationAsync(bucket, cancellationToken).ConfigureAwait(false);
+                        incarnation = await GetIncarnationAsync(cancellationToken).ConfigureAwait(false);
                         claim = NextClaim(incarnation);
                     }
 
                     var acquire = new Acquire(
                         name, claim.Owner, claim.Ticket, remaining > TimeSpan.Zero, permits, incarnation.Number);
-                    var result = await ApplyAsync(name, acquire, cancellationToken).ConfigureAwait(false);
+                    var result = await ApplyAsync(acquire, cancellationToken).ConfigureAwait(false);
                     switch (result)
                     {
                         case Granted granted:
@@ -184,8 +160,11 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The resource's current state.</returns>
     /// <exception cref="RaftRequestException">The group did not respond in time.</exception>
-    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken = default) =>
-        BucketOf(name).Group.InspectAsync(name, cancellationToken);
+    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        return _group.InspectAsync(name, cancellationToken);
+    }
 
     /// <summary>
     /// Streams a resource's holders, initially and after every change, for example to follow the leader of an election.
@@ -221,11 +200,12 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <returns>The counter's new value.</returns>
     /// <exception cref="RaftRequestException">The addition was not applied, or its outcome is unknown.</exception>
     /// <exception cref="CoordinationException">The coordinator rejected the request.</exception>
-    public async Task<long> AddAsync(string name, long delta, CancellationToken cancellationToken = default) =>
-        await ApplyAsync(name, new Add(name, delta), cancellationToken).ConfigureAwait(false) is var result
-            && result is Counted counted
-            ? counted.Value
-            : throw CoordinationException.From(result);
+    public async Task<long> AddAsync(string name, long delta, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        var result = await ApplyAsync(new Add(name, delta), cancellationToken).ConfigureAwait(false);
+        return result is Counted counted ? counted.Value : throw CoordinationException.From(result);
+    }
 
     /// <summary>Releases all permits that this client holds, and stops it.</summary>
     public ValueTask DisposeAsync() => IsStoppedByRuntime ? ValueTask.CompletedTask : StopAsync(isLeaving: true);
@@ -243,16 +223,13 @@ public sealed class CoordinationClient : IAsyncDisposable
 
         // Cancel any registration in progress, and prevent new ones.
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_registrations.Select(async bucket =>
+        await _startLock.WaitAsync().ConfigureAwait(false);
+        if (_incarnation is { } incarnation)
         {
-            await bucket.StartLock.WaitAsync().ConfigureAwait(false);
-            if (bucket.Incarnation is { } incarnation)
-            {
-                await incarnation.StopAsync(isLeaving).ConfigureAwait(false);
-            }
+            await incarnation.StopAsync(isLeaving).ConfigureAwait(false);
+        }
 
-            bucket.Dispose();
-        })).ConfigureAwait(false);
+        _startLock.Dispose();
         _stopping.Dispose();
     }
 
@@ -261,7 +238,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     internal async Task<bool> TryDownAsync(string member, string[] others)
     {
         var down = new Down(HashOf(member), Array.ConvertAll(others, HashOf));
-        var result = await ApplyAsync(Down.CounterPrefix, down, CancellationToken.None).ConfigureAwait(false);
+        var result = await ApplyAsync(down, CancellationToken.None).ConfigureAwait(false);
         return result is Done or Expired ? result is Done : throw CoordinationException.From(result);
 
         static ulong HashOf(string id) => Capabilities.Hash(Encoding.UTF8.GetBytes(id));
@@ -272,7 +249,7 @@ public sealed class CoordinationClient : IAsyncDisposable
 
     internal async Task SendAsync(Proclaim command, CancellationToken cancellationToken)
     {
-        var result = await ApplyAsync(command.Name, command, cancellationToken).ConfigureAwait(false);
+        var result = await ApplyAsync(command, cancellationToken).ConfigureAwait(false);
         if (result is not Done)
         {
             throw CoordinationException.From(result);
@@ -289,7 +266,7 @@ public sealed class CoordinationClient : IAsyncDisposable
             try
             {
                 var release = new Release(name, claim.Owner, claim.Ticket);
-                await ApplyAsync(name, release, CancellationToken.None).ConfigureAwait(false);
+                await ApplyAsync(release, CancellationToken.None).ConfigureAwait(false);
                 return;
             }
             catch (RaftRequestException)
@@ -315,40 +292,27 @@ public sealed class CoordinationClient : IAsyncDisposable
     internal static string NewName() =>
         string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
-    /// <summary>
-    /// Returns the partition key for a name when locks are partitioned. The name's bucket is the 64-bit XXH3 hash of its
-    /// UTF-8 bytes, modulo the number of buckets.
-    /// </summary>
-    internal static string PartitionKeyOf(string name) => KeyOfBucket(BucketOf(name, PartitionedBucketCount));
-
-    internal static string KeyOfBucket(int bucket) => $"lane-{bucket}";
-
-    private static int BucketOf(string name, int bucketCount) =>
-        (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)bucketCount);
-
-    private OwnerRegistration BucketOf(string name) => _registrations[BucketOf(name, _registrations.Length)];
-
-    private Task<CoordinationResult> ApplyAsync(string name, CoordinationCommand command, CancellationToken cancellationToken) =>
-        BucketOf(name).Group.ApplyAsync(command, _settings.RequestTimeout, cancellationToken);
+    private Task<CoordinationResult> ApplyAsync(CoordinationCommand command, CancellationToken cancellationToken) =>
+        _group.ApplyAsync(command, _settings.RequestTimeout, cancellationToken);
 
     private LockClaim NextClaim(OwnerIncarnation incarnation) => new(incarnation.Name, Interlocked.Increment(ref _lastTicket));
 
-    private async Task<OwnerIncarnation> GetIncarnationAsync(OwnerRegistration bucket, CancellationToken cancellationToken)
+    private async Task<OwnerIncarnation> GetIncarnationAsync(CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isStopped) == 1, this);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
         try
         {
-            await bucket.StartLock.WaitAsync(ended.Token).ConfigureAwait(false);
+            await _startLock.WaitAsync(ended.Token).ConfigureAwait(false);
             try
             {
-                return bucket.Incarnation is { IsExpired: false } current
+                return _incarnation is { IsExpired: false } current
                     ? current
-                    : await StartIncarnationAsync(bucket, ended.Token).ConfigureAwait(false);
+                    : await StartIncarnationAsync(ended.Token).ConfigureAwait(false);
             }
             finally
             {
-                bucket.StartLock.Release();
+                _startLock.Release();
             }
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -357,16 +321,16 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    private async Task<OwnerIncarnation> StartIncarnationAsync(OwnerRegistration bucket, CancellationToken cancellationToken)
+    private async Task<OwnerIncarnation> StartIncarnationAsync(CancellationToken cancellationToken)
     {
-        if (bucket.Incarnation is { } previous)
+        if (_incarnation is { } previous)
         {
-            bucket.Incarnation = null;
+            _incarnation = null;
             await previous.DisposeAsync().ConfigureAwait(false);
         }
 
-        return bucket.Incarnation = await OwnerIncarnation
-            .StartAsync(bucket.Group, _settings, _time, _newName(), cancellationToken)
+        return _incarnation = await OwnerIncarnation
+            .StartAsync(_group, _settings, _time, _newName(), cancellationToken)
             .ConfigureAwait(false);
     }
 }
