@@ -14,7 +14,7 @@ internal sealed partial class RaftClientActor
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
     // A client in the same process as a member refreshes rarely: it can always query that server locally, and the process may
-    // host a thousand quiescent groups.
+    // host many groups.
     private static readonly TimeSpan RefreshIntervalWithLocalServer = TimeSpan.FromMinutes(1);
 
     // After a hint that the leader is gone, the client looks this often for the next one, for one check interval.

@@ -30,9 +30,6 @@ internal readonly record struct NodeObservation(
     /// <summary>The timestamp of the last applied entry minus its log time, in milliseconds.</summary>
     public long LogTimeOffset { get; init; }
 
-    /// <summary>Whether the node is quiescent: it neither sends nor expects heartbeats.</summary>
-    public bool IsQuiescent { get; init; }
-
     /// <inheritdoc cref="ReplicaCheck.IsCopy" />
     public bool IsCopy { get; init; }
 

@@ -64,7 +64,6 @@ internal sealed class NodeStatusReporter(
             Software = LocalCapabilities.Software,
             Failure = machine.StoppedAt?.AsFailure,
             CommandTimes = leader is null ? null : proposals.Latencies.Times,
-            IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
             IsDiskFull = state.Disk.Shortage is not null,
             IsLogFull = health.Snapshots.HasLogStayedFull,
             SnapshotProblem = health.Snapshots.Problem,

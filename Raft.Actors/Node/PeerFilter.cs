@@ -81,8 +81,8 @@ internal sealed class PeerFilter(string group, ServerId self)
         }
 
         var carriesLogPosition = message is not (
-            IPeerResponse or Heartbeat or Quiesce or CoalescedHeartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex
-            or BootstrapEntryWritten or RequestBootstrap);
+            IPeerResponse or Heartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex or BootstrapEntryWritten
+            or RequestBootstrap);
         return carriesLogPosition && !hasLiveLeader
             ? null
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");

@@ -6,7 +6,8 @@ namespace Raft.Actors.Node;
 /// <summary>
 /// Probes a follower's links to the other voters. Followers otherwise talk only to the leader, so nobody would notice a broken
 /// link before an election needs it, and that election would first have to open the connections. The probe is a pre-vote request
-/// with an empty log, which every server rejects. Heartbeats and status requests trigger it, so a quiescent group sends none.
+/// with an empty log, which every server rejects. Heartbeats trigger it. So do status requests, which would otherwise report
+/// outdated results after this process or the leader has been paused.
 /// </summary>
 internal sealed class PeerLinks(NodeState state, Campaign campaign)
 {
@@ -35,7 +36,7 @@ internal sealed class PeerLinks(NodeState state, Campaign campaign)
             return;
         }
 
-        // A link that failed before the group quiesced may work again.
+        // After a pause, the last probe says nothing: its response may be in the mailbox, or the link may work again.
         if (age is null || age > timeout)
         {
             _silentSince.Clear();

@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
@@ -43,9 +42,6 @@ internal sealed record RaftEnvironment(
     /// Discovery finds them, so this is set together with the server's discovery.
     /// </summary>
     public bool ListensBeforeBootstrap { get; init; }
-
-    /// <summary>The process's <see cref="CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
-    public IActorRef? HeartbeatCoalescer { get; init; }
 
     /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>
     public Elections.ElectionRateLimiter? Elections { get; init; }

@@ -1,7 +1,6 @@
 using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 
@@ -94,9 +93,6 @@ internal sealed partial class RaftNode
                 // A request is forwarded at most once: a node that is not the leader rejects it, whatever its forwarding
                 // setting.
                 Refuse(forwarded.Request);
-                break;
-            case QuiescenceExpired ended:
-                _quiescence.OnExpired(ended);
                 break;
             case PeerUnreachable hint:
                 _forwarder.OnPeerUnreachable(hint.Address);

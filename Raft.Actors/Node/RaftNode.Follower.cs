@@ -36,9 +36,6 @@ internal sealed partial class RaftNode
             case InstallSnapshot request:
                 OnInstallSnapshot(request);
                 break;
-            case Quiesce request:
-                OnQuiesce(request);
-                break;
             case TimeoutNow request:
                 OnTimeoutNow(request);
                 break;
@@ -71,7 +68,7 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>Returns whether only a leader sends a message. The other roles pass these to <see cref="Follower"/>.</summary>
-    private static bool IsFromLeader(object message) => message is AppendEntries or Heartbeat or InstallSnapshot or Quiesce;
+    private static bool IsFromLeader(object message) => message is AppendEntries or Heartbeat or InstallSnapshot;
 
     /// <summary>Receives entries (figure 2, AppendEntries). hashicorp/raft: <c>appendEntries</c>.</summary>
     private void OnAppendEntries(AppendEntries request)
@@ -99,7 +96,6 @@ internal sealed partial class RaftNode
             return;
         }
 
-        _quiescence.Wake();
         _links.ProbeIfDue();
         _heartbeatHandler.OnHeartbeat(heartbeat);
     }
@@ -115,14 +111,6 @@ internal sealed partial class RaftNode
         }
 
         _snapshotInstaller.OnInstallSnapshot(request);
-    }
-
-    private void OnQuiesce(Quiesce request)
-    {
-        if (TryFollow(request.Header))
-        {
-            _quiescence.Quiesce(request.Token);
-        }
     }
 
     /// <summary>
@@ -186,8 +174,7 @@ internal sealed partial class RaftNode
 
     private void OnElectionTick()
     {
-        // While the follower is quiescent, ticks are ignored. The timer is restarted when it wakes.
-        if (!_state.Leader.IsQuiescent && _campaign.HasElectionTimedOut())
+        if (_campaign.HasElectionTimedOut())
         {
             OnElectionTimeout();
         }

@@ -120,7 +120,6 @@ internal sealed partial class RaftNode
     private void RefuseWaiting(RaftFailure reason)
     {
         _leader?.Reads.RefuseAll(reason);
-        _leader?.Quiescence.RefuseHeld(reason);
         _leader?.Drain.RefuseHeld(reason);
         _followerReads.RefuseAll(reason);
         _restores.RefuseAll(reason);

@@ -62,7 +62,6 @@ internal sealed partial class RaftNode
         }
 
         // Any earlier step may have created work.
-        WakeFromQuiescence();
         _forwarder.ResendIfLeaderChanged();
         RequestFlushIfDue();
         StopIfDrained();
@@ -116,15 +115,6 @@ internal sealed partial class RaftNode
     {
         _leader?.Reads.ServeConfirmed();
         _followerReads.ProcessWaiting();
-    }
-
-    private void WakeFromQuiescence()
-    {
-        _leader?.Quiescence.WakeIfNeeded();
-        if (_quiescence.TryEnd() && _state.Role == RaftRole.Follower && IsParticipating && !_state.Leader.Id.IsNone)
-        {
-            _campaign.ResumeElectionTimer(_state.Leader.LastContact!.Value);
-        }
     }
 
     private void AssertInvariants()

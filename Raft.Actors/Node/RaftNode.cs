@@ -73,7 +73,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly RestoreRequests _restores;
     private readonly FollowerReadHandler _followerReads;
     private readonly RequestForwarder _forwarder;
-    private readonly FollowerQuiescence _quiescence;
     private readonly AppendEntriesHandler _appendHandler;
     private readonly HeartbeatHandler _heartbeatHandler;
     private readonly GroupBootstrapper _bootstrapper;
@@ -137,13 +136,11 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         var queries = new QueryDispatcher(state, effects, _machine.Shared.Queries);
         _followerReads = new FollowerReadHandler(state, effects, _machine, _health, queries, firstSequence);
-        _quiescence = new FollowerQuiescence(state, effects, _health);
         _campaign = new Campaign(state, effects);
         _campaignPolicy = new CampaignPolicy(state, effects, _health, _campaign, environment.Elections);
         _links = new PeerLinks(state, _campaign);
         _appendHandler = new AppendEntriesHandler(state, effects, _machine, _retainedSnapshots, _snapshots);
-        _heartbeatHandler = new HeartbeatHandler(
-            state, effects, _machine, _health, _quiescence, () => _links.FindSilent().Unreachable.Length);
+        _heartbeatHandler = new HeartbeatHandler(state, effects, _machine, _health, () => _links.FindSilent().Unreachable.Length);
         _recovery = new JournalRecovery(state, effects, _retainedSnapshots, _compaction);
         _peerValidator = new PeerValidator(state, effects);
         _reports = new NodeStatusReporter(state, _machine, _health, _retainedSnapshots, _proposals, _links);
@@ -220,7 +217,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     {
         BrokenSafety = _state.Safety.Violation ?? _state.Safety.Contradiction,
         ConfigurationIndex = _state.Configurations.LatestIndex,
-        IsQuiescent = _leader?.Quiescence.IsQuiescent ?? _state.Leader.IsQuiescent,
         LogTimeOffset = _state.Metrics.LogTimeOffset,
         IsCopy = _health.Integrity.History.IsCopy,
         IsSendingSnapshot = _leader?.Followers.Members.Any(static follower => follower.Transfer is not null) == true,
@@ -241,7 +237,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         }
         else
         {
-            _quiescence.Wake();
             _campaign.StartElectionTimer(_state.Role == RaftRole.Follower ? settings.HeartbeatTimeout : settings.ElectionTimeout);
         }
     }
@@ -253,9 +248,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         public override IActorRef Sender => context.Sender;
 
         public override IActorRef Supervisor => context.Parent;
-
-        public override IActorRef? HeartbeatCoalescer =>
-            node._state.Settings.QuiesceAfter > TimeSpan.Zero ? node._environment.HeartbeatCoalescer : null;
 
         public override IRemoting Remoting => node._environment.Remoting;
 

@@ -204,9 +204,6 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
     /// <summary>The progress of the follower's state machine; null if not reported.</summary>
     public StateReport? State { get; init; }
 
-    /// <summary>Whether the follower would currently accept a <see cref="Quiesce"/> message.</summary>
-    public bool CanQuiesce { get; init; }
-
     /// <summary>The revision of the follower's integrity report; null if the leader did not request it.</summary>
     public ulong? ReportRevision { get; init; }
 

@@ -74,18 +74,6 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// </summary>
     public TimeSpan? LastResponseAt { get; private set; }
 
-    /// <summary>Whether the follower is ready to quiesce, according to its last heartbeat response.</summary>
-    public bool CanQuiesce { get; private set; }
-
-    /// <summary>The follower's quiescence token; null while it receives regular heartbeats.</summary>
-    public ulong? QuiescenceToken { get; set; }
-
-    /// <summary>
-    /// The end of the follower's most recent quiescence: when the leader woke or, if the token expired, when a coalesced
-    /// heartbeat last renewed it. Null if no quiescence has ended in this term.
-    /// </summary>
-    public TimeSpan? QuiescentUntil { get; set; }
-
     /// <summary>Since when the follower has been a healthy voter at each of the leader's ticks; null if it is not.</summary>
     public TimeSpan? HealthySince { get; set; }
 
@@ -108,7 +96,6 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
         State = acknowledged.State;
         var reported = State?.Pace ?? default;
         Pace = reported.Command > TimeSpan.Zero ? reported : Pace with { Write = reported.Write };
-        CanQuiesce = acknowledged.CanQuiesce;
         Report = acknowledged.Report;
         LowDisk = acknowledged.LowDisk;
     }

@@ -30,7 +30,12 @@ internal sealed class HeartbeatActor(
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    protected override void PreStart() => StartHeartbeats();
+    protected override void PreStart()
+    {
+        _lastResponseAt = Now;
+        Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
+        Send();
+    }
 
     protected override void OnReceive(object message)
     {
@@ -52,13 +57,6 @@ internal sealed class HeartbeatActor(
             case LeaderReport report:
                 leader = report;
                 break;
-            case Pause pause:
-                Timers.Cancel(Tick.Interval);
-                link.Peer.Tell(new Quiesce(link.Header, pause.Token), Self);
-                break;
-            case Resume:
-                StartHeartbeats();
-                break;
             case HeartbeatResponse response when link.IsResponseFromFollower(response.Header):
                 OnResponse(response);
                 break;
@@ -66,13 +64,6 @@ internal sealed class HeartbeatActor(
                 Unhandled(message);
                 break;
         }
-    }
-
-    private void StartHeartbeats()
-    {
-        _lastResponseAt = Now;
-        Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
-        Send();
     }
 
     private void Send()
@@ -118,7 +109,6 @@ internal sealed class HeartbeatActor(
         Context.Parent.Tell(
             new HeartbeatAcknowledged(response.Header, link.Term, sent.Round, sent.SentAt, _capabilities, _notServing, _state)
             {
-                CanQuiesce = response.CanQuiesce,
                 WallClock = response.State?.WallClock,
                 Report = _report,
                 LowDisk = _lowDisk,

@@ -45,18 +45,6 @@ internal sealed record LeaderReport(bool IsTrusted, long LastApplied, long Fewes
 /// </param>
 internal sealed record HeartbeatTiming(TimeSpan Interval, TimeSpan SilenceThreshold);
 
-/// <summary>
-/// Notifies a follower's replicator and heartbeat actor that the group is quiescing. The heartbeat actor informs the
-/// follower, and both stop their periodic messages.
-/// </summary>
-internal sealed record Pause(ulong Token);
-
-/// <summary>Notifies a follower's replicator and heartbeat actor that the group has woken.</summary>
-internal sealed record Resume
-{
-    public static readonly Resume Instance = new();
-}
-
 /// <summary>Reports a follower's heartbeat response from the heartbeat actor to the node.</summary>
 /// <param name="Header">The response's header, which includes the follower's journal identity.</param>
 /// <param name="Term">The leader's term.</param>
@@ -69,9 +57,6 @@ internal sealed record HeartbeatAcknowledged(
     PeerHeader Header, long Term, long Round, TimeSpan SentAt, Capabilities? Capabilities, string? NotServing, StateReport? State)
     : IFollowerReport
 {
-    /// <summary>Whether the follower is ready to quiesce.</summary>
-    public bool CanQuiesce { get; init; }
-
     /// <summary>The <see cref="StateReport.WallClock"/> of this very response; null if it has none.</summary>
     public long? WallClock { get; init; }
 

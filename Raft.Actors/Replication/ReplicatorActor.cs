@@ -114,13 +114,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case ConnectionReset:
                 OnConnectionReset();
                 break;
-            case Pause:
-                Timers.Cancel(Tick.Idle);
-                break;
-            case Resume:
-                // Fire the first tick early, because the group may have woken due to the follower's restart.
-                Timers.StartPeriodicTimer(Tick.Idle, Tick.Idle, _commitTimeout, _settings.ResponseTimeout);
-                break;
             case Tick.ResponseDeadline:
                 OnResponseDeadline();
                 break;

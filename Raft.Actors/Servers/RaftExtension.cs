@@ -5,7 +5,6 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
 using Raft.Actors.StateMachine.Replica;
@@ -26,9 +25,7 @@ public sealed class RaftExtension : IExtension
 {
     private readonly ExtendedActorSystem _system;
     private readonly PayloadCodec _codec;
-    private readonly Lock _coalescerLock = new();
     private ImmutableList<StartedServer> _servers = [];
-    private (IActorRef Actor, string Dispatcher)? _heartbeatCoalescer;
     private bool? _arePeersAuthenticated;
     private int _hasCheckedRemoting;
 
@@ -90,7 +87,6 @@ public sealed class RaftExtension : IExtension
             Remoting = Remoting.Of(_system),
             Changes = changes,
             Layer = layer ?? new OptionalLayer(),
-            HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
@@ -132,26 +128,6 @@ public sealed class RaftExtension : IExtension
 
     /// <summary>Returns the metrics of this actor system's server of a group; null if it has none.</summary>
     internal ServerMetrics? MetricsOf(string group) => Servers.FindLast(server => server.Settings.Group == group)?.Metrics;
-
-    /// <summary>
-    /// Returns the actor that sends this process's coalesced heartbeats, or null if the group cannot use it. The actor runs
-    /// on the node dispatcher of the first group that was started. A group on another dispatcher gets null and never
-    /// quiesces, because it may have been moved there to escape thread starvation on the first dispatcher.
-    /// </summary>
-    internal IActorRef? GetHeartbeatCoalescer(RaftSettings settings)
-    {
-        lock (_coalescerLock)
-        {
-            var (actor, dispatcher) = _heartbeatCoalescer ??= (
-                _system.SystemActorOf(
-                    CoalescedHeartbeatActor.Props(ResolveCoalescer, settings.Dispatcher), CoalescedHeartbeatActor.Name),
-                settings.Dispatcher);
-            return dispatcher == settings.Dispatcher ? actor : null;
-        }
-
-        IActorRef ResolveCoalescer(Address process) =>
-            Remoting.Of(_system).Wrap(_system.Provider.ResolveCurrent($"{process}/system/{CoalescedHeartbeatActor.Name}"));
-    }
 
     /// <summary>
     /// Shuts a node down gracefully and leaves its supervisor running. The wait is bounded, so that a hung node cannot keep

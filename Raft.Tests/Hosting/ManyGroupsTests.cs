@@ -23,14 +23,12 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
     private readonly List<WebApplication> _applications = [];
 
     [Fact]
-    public async Task Idle_groups_quiesce_and_one_idempotent_command_changes_the_members_of_all()
+    public async Task One_idempotent_command_changes_the_members_of_all_groups()
     {
-        // Without coalesced heartbeats, quiescence would expire within half a second and the group would stay awake for two
-        // seconds.
-        await AwaitAllAsync(_applications, static status => status.IsQuiescent, consecutivePolls: 15);
+        await AwaitAllAsync(_applications, static status => !status.LeaderId.IsNone && status.LastApplied > 0);
 
         var client = _applications[1].Services.GetRequiredKeyedService<RaftClient>(Groups[^1]);
-        await client.ApplyAsync(new Note("wakes"), Timeout);
+        await client.ApplyAsync(new Note("first"), Timeout);
 
         // Remove n3 from one group beforehand, as an interrupted command would have.
         await RetryAsync($"{Url}/groups/g7", "remove", "n3");
@@ -47,7 +45,11 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         string[] add = ["add", "n3", $"127.0.0.1:{_ports[2]}", "--json"];
         await RetryAsync($"{Url}/groups/g3", add);
         Assert.Contains("\"g20\"", await RetryAsync(Url, add), StringComparison.Ordinal);
-        await AwaitAllAsync(_applications, static status => status is { Configuration.Voters.Length: 3, IsQuiescent: true });
+        await AwaitAllAsync(
+            _applications,
+            static status => status is { Configuration.Voters.Length: 3, LeaderId.IsNone: false, Lagging: null }
+                && status.LastApplied == status.LastLogIndex
+                && status.Followers.All(static follower => follower.Problem is null));
         Assert.StartsWith("healthy: 1 more server may fail", (await HostCommands.RunAsync("status", "--url", Url)).Output);
         Assert.Contains("n3 may be stopped", await RetryAsync($"http://127.0.0.1:{_ports[5]}/raft", "leave", "--for-good"));
         await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
@@ -86,22 +88,19 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
 
     public void Dispose() => _directory.Dispose();
 
-    /// <summary>
-    /// Waits until a condition holds on every server of every group for a number of consecutive polls, 100 ms apart.
-    /// </summary>
-    private static async Task AwaitAllAsync(
-        List<WebApplication> applications, Func<RaftStatus, bool> condition, int consecutivePolls = 1)
+    /// <summary>Waits until a condition holds on every server of every group.</summary>
+    private static async Task AwaitAllAsync(List<WebApplication> applications, Func<RaftStatus, bool> condition)
     {
         using var timeout = new CancellationTokenSource(Timeout);
         var servers = applications
             .SelectMany(static application => application.Services.GetRequiredService<RaftRuntime>().Servers)
             .ToList();
-        for (var held = 0; held < consecutivePolls; await Task.Delay(100))
+        for (var holds = false; !holds; await Task.Delay(100))
         {
             var all = await Task.WhenAll(servers.Select(static server => server.Actor.Ask<object>(new GetStatus(), Timeout)));
             var other = Array.Find(all, response => response is not RaftStatus status || !condition(status));
             Assert.False(other is not null && timeout.IsCancellationRequested, other?.ToString());
-            held = other is null ? held + 1 : 0;
+            holds = other is null;
         }
     }
 

@@ -70,8 +70,7 @@ internal sealed record RaftHealthCheck(
     }
 
     /// <summary>
-    /// Returns why a client is not ready, or null if a server of the expected kind of group knows the leader. The check does
-    /// not wake a quiescent group.
+    /// Returns why a client is not ready, or null if a server of the expected kind of group knows the leader.
     /// </summary>
     private static async Task<string?> FindClientProblemAsync(
         RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellationToken)

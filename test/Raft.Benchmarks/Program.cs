@@ -29,7 +29,7 @@ try
         ["lifecycle", .. var options] => await LifecycleCommand.RunAsync(options),
         ["availability", .. var options] => await AvailabilityCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
-        ["quiescence", .. var options] => await QuiescenceCommand.RunAsync(options),
+        ["idle", .. var options] => await IdleCommand.RunAsync(options),
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
         ["soak", .. var options] => await SoakCommand.RunAsync(options),
         ["reads", .. var options] => await ReadsCommand.RunAsync(options),
@@ -88,7 +88,7 @@ static int Usage()
                      [--against DIRECTORY] [--turns N]
           micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
-          quiescence  resource use, start and wake times of quiescent groups [--seconds S] [--groups N,N] [--hocon TEXT]
+          idle      CPU time, memory, start and failover times of idle groups [--seconds S] [--groups N,N] [--hocon TEXT]
           steady    leader changes under load while another process saturates all cores [--minutes M] [--hogs N]
           soak      a long run at half of peak load: throughput, latency, memory and disk usage [--minutes M]
           reads     64 readers at each consistency level alongside 64 writers, on one server and on several [--seconds S]

@@ -130,67 +130,61 @@ public sealed record RaftStatus(
     /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the
     /// liveness check.
     /// </summary>
-    [Key(34)] public bool NeedsRestart { get; init; }
+    [Key(32)] public bool NeedsRestart { get; init; }
 
     /// <summary>The server's <c>raft.leader-priority</c>.</summary>
-    [Key(35)] public int LeaderPriority { get; init; }
+    [Key(33)] public int LeaderPriority { get; init; }
 
     /// <summary>On a follower, the other followers with a vote that it cannot reach. An election would need them.</summary>
-    [Key(36)] public ImmutableArray<ServerId> UnreachablePeers { get; init; } = [];
+    [Key(34)] public ImmutableArray<ServerId> UnreachablePeers { get; init; } = [];
 
     /// <summary>The time for which the state machine has been running its current query; null while it runs none.</summary>
-    [Key(37)] internal TimeSpan? QueryDuration { get; init; }
+    [Key(35)] internal TimeSpan? QueryDuration { get; init; }
 
     /// <summary>Whether the state machine is working through a queue of queries, each of which will get a response.</summary>
-    [Key(38)] internal bool HasQueryBacklog { get; init; }
+    [Key(36)] internal bool HasQueryBacklog { get; init; }
 
     /// <summary>How long the oldest query of the requester's process has been in that queue; null if it has none there.</summary>
-    [Key(39)] internal TimeSpan? OwnQueryWait { get; init; }
+    [Key(37)] internal TimeSpan? OwnQueryWait { get; init; }
 
     /// <summary>On a follower, the voters of which it will know within a heartbeat timeout whether it can reach them.</summary>
-    [Key(40)] internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
+    [Key(38)] internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
 
     /// <summary>The library version that the node runs; null if it does not report one.</summary>
-    [Key(41)] public string? Software { get; init; }
+    [Key(39)] public string? Software { get; init; }
 
     /// <summary>
     /// The entry at which the state machine keeps throwing, which leaves the node running without a state; null if there is
     /// none.
     /// </summary>
-    [Key(42)] public StateMachineFailure? Failure { get; init; }
+    [Key(40)] public StateMachineFailure? Failure { get; init; }
 
     /// <summary>On a leader, the latency of recent commands; null if there were none.</summary>
-    [Key(43)] internal CommandTimes? CommandTimes { get; init; }
-
-    /// <summary>
-    /// Whether the group is quiescent and sends no heartbeats of its own (<c>raft.quiesce-after</c>). The time since the last
-    /// contact is then reported as zero for each server covered by coalesced heartbeats.
-    /// </summary>
-    [Key(44)] public bool IsQuiescent { get; init; }
+    [Key(41)] internal CommandTimes? CommandTimes { get; init; }
 
     /// <summary>
     /// Whether the server's disk is down to <c>raft.admission.disk-reserve</c>. Writes that need this server for their quorum
     /// then fail with <see cref="DiskFull"/>.
     /// </summary>
-    [Key(45)] public bool IsDiskFull { get; init; }
+    [Key(42)] public bool IsDiskFull { get; init; }
 
     /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
-    [Key(46)] public ServerBuild? Build { get; init; }
+    [Key(43)] public ServerBuild? Build { get; init; }
 
     /// <summary>The result of the last replica consistency check, and any known damage or divergence of the state.</summary>
-    [Key(47)] public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
+    [Key(44)] public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
 
     /// <summary>
     /// Whether the log has been at <c>raft.snapshots.max-log-bytes</c> for <c>raft.health.max-lag</c>, so that the server stores
     /// no more commands. <see cref="SnapshotProblem"/> has the cause.
     /// </summary>
-    [Key(48)] public bool IsLogFull { get; init; }
+    [Key(45)] public bool IsLogFull { get; init; }
 
     /// <summary>Describes a log that stays full, or that is half full while snapshots fail; otherwise null.</summary>
-    [Key(49)] public string? SnapshotProblem { get; init; }
+    [Key(46)] public string? SnapshotProblem { get; init; }
 
     /// <summary>How far the log archive is behind; null if the server's process archives no logs.</summary>
-    [Key(50)] public ArchiveStatus? Archive { get; init; }
+    [Key(47)] public ArchiveStatus? Archive { get; init; }
 }
 
 /// <summary>

@@ -14,8 +14,8 @@ internal static partial class GroupSections
     /// <summary>The configuration path of the section that defines the groups.</summary>
     public const string Path = "raft.groups";
 
-    // The parsed sections are cached because each group reads the same configuration several times, and a process may host a
-    // thousand groups.
+    // The parsed sections are cached because each group reads the same configuration several times, and a process may host
+    // many groups.
     private static readonly ConditionalWeakTable<Config, ImmutableDictionary<string, HoconValue>> Cache = [];
 
     /// <summary>

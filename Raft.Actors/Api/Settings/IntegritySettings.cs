@@ -60,7 +60,7 @@ public sealed record IntegritySettings
 
     /// <summary>
     /// Returns the delay before the first scrub pass after startup. It is short because a restart often follows a disk
-    /// problem, and randomized because a process may start a thousand groups.
+    /// problem, and randomized because a process may start many groups.
     /// </summary>
     internal TimeSpan FirstScrubDelay(Random random) =>
         TimeSpan.FromTicks(Math.Min(ScrubInterval.Ticks, 10 * TimeSpan.TicksPerMinute)) * (0.1 + (0.9 * random.NextDouble()));

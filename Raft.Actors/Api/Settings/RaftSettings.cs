@@ -137,17 +137,6 @@ public sealed record RaftSettings
     internal TimeSpan CommitTimeout { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// How long a group must be without commands and reads before it quiesces (<c>raft.quiesce-after</c>). Zero disables
-    /// quiescence. The default is 2 seconds.
-    /// </summary>
-    /// <remarks>
-    /// A quiescent group stops its own heartbeats. Instead, each pair of processes exchanges one coalesced heartbeat for all
-    /// their quiescent groups. The first lease read after quiescence needs a heartbeat round.
-    /// </remarks>
-    [Setting(min: "0")]
-    public TimeSpan QuiesceAfter { get; init; }
-
-    /// <summary>
     /// Whether a server checks that it could win before it starts an election (<c>raft.pre-vote</c>; dissertation 9.6). The
     /// default is <see langword="true"/>.
     /// </summary>

@@ -1,7 +1,7 @@
 namespace Raft.Settings;
 
 /// <summary>Declares a property as a setting, which <see cref="SettingsBinder"/> reads and validates.</summary>
-/// <param name="key">The key in the record's section. By default, <c>QuiesceAfter</c> has the key <c>quiesce-after</c>.</param>
+/// <param name="key">The key in the record's section. By default, <c>PreVote</c> has the key <c>pre-vote</c>.</param>
 /// <param name="size">Whether the number is a size in bytes, and may have a unit such as <c>KiB</c>.</param>
 /// <param name="positive">Whether the value must be above zero.</param>
 /// <param name="min">The lowest valid value, written as in HOCON: <c>0</c>, <c>10ms</c> or <c>64KiB</c>.</param>

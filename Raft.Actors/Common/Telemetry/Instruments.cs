@@ -151,7 +151,7 @@ internal static class Instruments
     public static ObservableGauge<double> SnapshotAge { get; } = Gauge<double>(
         "raft.snapshot.age", "s",
         "The time since the newest snapshot was completed, or since the node recovered it from its journal.",
-        static server => server.AgeOf(server.Snapshot?.At));
+        static server => server.Snapshot is { } snapshot ? server.AgeOf(snapshot.At) : null);
 
     public static ObservableGauge<long> DiskFree { get; } = Gauge<long>(
         "raft.disk.free", "By", "The free space on the server's disk.", static server => server.Disk?.FreeBytes);
@@ -232,8 +232,7 @@ internal static class Instruments
     public static ObservableGauge<double> LastContact { get; } = Meter.CreateObservableGauge(
         "raft.follower.last_contact",
         static () => MeasuredServers.All.SelectMany(static server => server.Followers.Select(
-            follower => new Measurement<double>(
-                server.AgeOf(follower.LastContact) ?? 0, server.TagsWith("peer", follower.Id.Value)))),
+            follower => new Measurement<double>(server.AgeOf(follower.LastContact), server.TagsWith("peer", follower.Id.Value)))),
         "s", "The time since the leader sent the last heartbeat that a follower acknowledged. Reported by the leader only.");
 
     /// <summary>The counters that start at zero with only the group and the server as tags.</summary>

@@ -19,6 +19,6 @@ internal static class MeasuredServers
     public static TimeSpan? AgeOfSnapshot(string group, ServerId server)
     {
         var metrics = All.FirstOrDefault(candidate => candidate.State.Group == group && candidate.State.ServerId == server);
-        return metrics?.AgeOf(metrics.Snapshot?.At) is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
+        return metrics?.Snapshot is { } snapshot ? TimeSpan.FromSeconds(metrics.AgeOf(snapshot.At)) : null;
     }
 }

@@ -146,8 +146,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
         return tags;
     }
 
-    /// <summary>Returns the seconds elapsed since a time, or null if the time is null.</summary>
-    public double? AgeOf(TimeSpan? time) => time is { } instant ? Math.Max(0, (Now - instant).TotalSeconds) : null;
+    /// <summary>Returns the seconds elapsed since a time.</summary>
+    public double AgeOf(TimeSpan time) => Math.Max(0, (Now - time).TotalSeconds);
 
     /// <summary>Updates the metrics from an event that is published to observers.</summary>
     /// <param name="observation">The event.</param>
@@ -345,10 +345,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
 /// <summary>A follower's replication progress, as last sampled by the leader.</summary>
 /// <param name="Id">The follower's id.</param>
 /// <param name="Lag">The number of the leader's entries that the follower has not yet stored durably.</param>
-/// <param name="LastContact">
-/// The send time of the last heartbeat that the follower acknowledged, or null while it is quiescent.
-/// </param>
-internal readonly record struct FollowerSample(ServerId Id, long Lag, TimeSpan? LastContact);
+/// <param name="LastContact">The send time of the last heartbeat that the follower acknowledged.</param>
+internal readonly record struct FollowerSample(ServerId Id, long Lag, TimeSpan LastContact);
 
 /// <summary>The gauge values for a server's newest snapshot.</summary>
 /// <param name="Bytes">The snapshot's size, in bytes.</param>

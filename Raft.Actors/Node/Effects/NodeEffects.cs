@@ -2,7 +2,6 @@ using System.Globalization;
 using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.State;
-using Raft.Actors.Replication.Quiescence;
 
 namespace Raft.Actors.Node.Effects;
 
@@ -25,9 +24,6 @@ internal abstract class NodeEffects(NodeState state)
 
     /// <summary>The state machine's actor, which the node sets when it starts.</summary>
     public IActorRef StateMachine { get; set; } = ActorRefs.Nobody;
-
-    /// <summary>The process's coalesced heartbeat actor; null if the group never quiesces.</summary>
-    public abstract IActorRef? HeartbeatCoalescer { get; }
 
     /// <summary>The process's remoting, which reports lost connections to the replicators.</summary>
     public abstract IRemoting Remoting { get; }
@@ -64,19 +60,6 @@ internal abstract class NodeEffects(NodeState state)
 
     /// <summary>Sends a message to a peer with the node as its sender.</summary>
     public void Tell(Server receiver, IPeerMessage message) => Tell(Resolve(receiver), message);
-
-    /// <summary>
-    /// Registers this node's link to a peer as quiescent, so that the process's coalesced heartbeats replace the group's own.
-    /// Quiescence ends if the peer's process sends nothing for the timeout.
-    /// </summary>
-    public void BeginQuiescence(ulong token, Server peer, TimeSpan timeout) =>
-        Tell(
-            HeartbeatCoalescer!,
-            new RegisterQuiescence(
-                token, Resolve(peer).Path.Address, state.HeaderTo(peer.Id), state.Settings.HeartbeatInterval, timeout));
-
-    /// <summary>Unregisters all of the node's quiescent peer links from the coalesced heartbeat actor.</summary>
-    public void EndQuiescence() => Tell(HeartbeatCoalescer!, UnregisterQuiescence.Instance);
 
     /// <summary>Responds to the sender of the current message.</summary>
     public void Reply(object response) => Tell(Sender, response);

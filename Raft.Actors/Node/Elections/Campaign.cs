@@ -106,15 +106,6 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
     }
 
     /// <summary>
-    /// Restarts the election timer after quiescence, counting from when the leader was last known to be alive.
-    /// </summary>
-    public void ResumeElectionTimer(TimeSpan lastContact)
-    {
-        _timer.Extend(lastContact);
-        ScheduleTick(_timer.Remaining(state.Now) is { Ticks: > 0 } remaining ? remaining : TimeSpan.Zero);
-    }
-
-    /// <summary>
     /// Handles a tick of the election timer. Leader contact moves the deadline without rescheduling the timer, so the timer
     /// can fire early and is then rescheduled for the remaining time.
     /// </summary>

@@ -7,8 +7,7 @@ namespace Raft.Actors.Node.Follower;
 
 /// <summary>The receiver side of heartbeats. The leader and its follower also use them to exchange their health.</summary>
 internal sealed class HeartbeatHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, FollowerQuiescence quiescence,
-    Func<int> countUnreachablePeers)
+    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, Func<int> countUnreachablePeers)
 {
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
@@ -71,7 +70,6 @@ internal sealed class HeartbeatHandler(
                 Pace = health.StateMachine.Pace,
                 Metadata = state.Settings.Metadata,
             },
-            CanQuiesce = quiescence.CanQuiesce,
             ReportRevision = report?.Revision,
             Report = report?.Revision == heartbeat.KnownReport ? null : report,
             LowDisk = state.Disk.Shortage,

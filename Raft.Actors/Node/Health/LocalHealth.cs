@@ -36,11 +36,6 @@ internal sealed class LocalHealth(
     /// <summary>The most serious reason why the server may not serve; null if it may.</summary>
     public string? NotServingReason => ServingEligibility is { MayServe: false } eligibility ? Describe(eligibility) : null;
 
-    /// <summary>Whether the server has nothing to report or to request, so that it can do without heartbeats.</summary>
-    public bool MayQuiesce =>
-        ServingEligibility.MayServe && !snapshots.NeedsLeaderSnapshot && state.Disk.Shortage is null && LagReason is null
-        && release.IsSettled && !state.IsLogFull;
-
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason
     {

@@ -33,7 +33,7 @@ internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, Sta
     /// <inheritdoc cref="RaftStatus.IsReleaseUnproven"/>
     public bool IsUnproven => Fitness is { } own && (own.IsChecking || (own.Findings > _fewestFindings && !Result!.HasServed));
 
-    /// <summary>Whether neither a heartbeat nor its response has anything to decide, so that the group may quiesce.</summary>
+    /// <summary>Whether this server's release is admitted, and its data check has ended.</summary>
     public bool IsSettled => IsAdmitted && Fitness?.IsChecking != true;
 
     /// <summary>Describes the check for which the server's readiness waits; otherwise null.</summary>

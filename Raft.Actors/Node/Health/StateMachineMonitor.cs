@@ -26,9 +26,6 @@ internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy mac
         }
     }
 
-    /// <summary>Whether the state includes every entry of the log.</summary>
-    public bool HasAppliedLog => machine.LastApplied == state.Log.LastIndex && machine.HasState;
-
     /// <summary>How long this server needs for its work.</summary>
     public Pace Pace => new(state.WriteTime, _busy.Commands.GetSustained(state.Now));
 

@@ -23,9 +23,6 @@ internal sealed class LeaderReads(
     /// <summary>Whether some reads are waiting for a heartbeat round that has not started yet.</summary>
     public bool IsBatching => _waiting is { Count: > 0, NeedsRound: true };
 
-    /// <summary>A counter that increases with every read, whether or not the read has to wait.</summary>
-    public long ReceivedCount { get; private set; }
-
     /// <summary>
     /// Whether the leader lease is valid, so that no other server can have been elected: a quorum responded so recently that
     /// none of its members would grant a vote, and no <see cref="TimeoutNow"/> was sent. The lease runs from when the
@@ -59,7 +56,6 @@ internal sealed class LeaderReads(
     /// </summary>
     public void OnRead(Read read, PendingRead pending)
     {
-        ReceivedCount++;
         if (read.Consistency == ReadConsistency.Lease && HasLease)
         {
             queries.Serve(pending);
@@ -88,7 +84,6 @@ internal sealed class LeaderReads(
     /// <summary>Queues a read until a quorum has confirmed that this server is still the leader.</summary>
     public void EnqueueForConfirmation(PendingRead read)
     {
-        ReceivedCount++;
         if (!state.Settings.Admission.HasRoomForRead(_waiting.Count, RequestRules.SizeOf(read.Query)))
         {
             effects.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));

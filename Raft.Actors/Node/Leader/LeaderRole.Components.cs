@@ -8,7 +8,6 @@ using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.Replication.Quiescence;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
@@ -74,8 +73,6 @@ internal sealed partial class LeaderRole
             state, effects, machine, integrity, _leadership, Followers, leadershipTransfer, Admission, snapshots);
         SnapshotTransfers = new SnapshotTransfers(
             state, effects, integrity, _leadership, Followers, retained, snapshots, compaction, observations);
-        Quiescence = new LeaderQuiescence(
-            state, effects, health, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks, proposals);
     }
 
     /// <summary>The followers and their replication state.</summary>
@@ -93,12 +90,8 @@ internal sealed partial class LeaderRole
     /// <summary>The snapshot transfers to followers.</summary>
     public SnapshotTransfers SnapshotTransfers { get; }
 
-    /// <summary>
-    /// The most time since a majority last confirmed this leader. A quiescent one knows only that it would have woken.
-    /// </summary>
-    public TimeSpan UnconfirmedFor => Quiescence.IsQuiescent
-        ? _state.Settings.HeartbeatTimeout
-        : (_state.Now - _leadership.ConfirmedAt) ?? _leadership.TimeSinceQuorumContact;
+    /// <summary>The time since a majority last confirmed this leader.</summary>
+    public TimeSpan UnconfirmedFor => (_state.Now - _leadership.ConfirmedAt) ?? _leadership.TimeSinceQuorumContact;
 
     /// <summary>The component that serves reads on the leader.</summary>
     public LeaderReads Reads { get; }
@@ -117,9 +110,6 @@ internal sealed partial class LeaderRole
 
     /// <summary>Compares the servers' wall clocks.</summary>
     public ClockComparison Clocks { get; }
-
-    /// <summary>Quiesces the group while it is idle.</summary>
-    public LeaderQuiescence Quiescence { get; }
 
     /// <summary>Passes a message to its component. Returns false if it is for none of the leader's.</summary>
     public bool DispatchToComponents(object message)
@@ -151,8 +141,6 @@ internal sealed partial class LeaderRole
             case NodeTick.EnqueueDeadline:
                 Admission.OnDeadline();
                 return true;
-            case QuiescenceExpired ended:
-                return Quiescence.OnEnded(ended);
             default:
                 return false;
         }
@@ -161,7 +149,6 @@ internal sealed partial class LeaderRole
     /// <summary>Applies reloaded settings, which may change the heartbeat interval.</summary>
     public void OnSettingsChanged()
     {
-        Quiescence.Wake();
         _leadership.StartTimer(_effects.Timers);
         Followers.SetHeartbeatInterval();
     }
@@ -207,10 +194,6 @@ internal sealed partial class LeaderRole
         TransferInitiator.OnTick();
         Checks.OnTick();
         Monitor.OnTick();
-        if (!TransferInitiator.MayTransferSoon && !_versionGate.IsRaiseDue && _health.Release.IsSettled)
-        {
-            Quiescence.QuiesceIfIdle();
-        }
     }
 
     private void RenewDeliveryLease()

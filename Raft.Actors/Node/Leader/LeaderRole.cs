@@ -44,8 +44,7 @@ internal sealed partial class LeaderRole
     }
 
     /// <summary>Handles a client's request. Returns false if any server can serve it, as the node then does.</summary>
-    public bool TryHandle(IRaftRequest request) =>
-        Quiescence.TryHold(request) || Drain.TryHold(request) || TryRoute(request, isTimed: false);
+    public bool TryHandle(IRaftRequest request) => Drain.TryHold(request) || TryRoute(request, isTimed: false);
 
     /// <summary>Sends the followers the changes that accumulated while the mailbox was drained.</summary>
     public void SendPending()
@@ -144,8 +143,7 @@ internal sealed partial class LeaderRole
                 _state.Name, _state.Settings.Journal.StallTimeout);
             StepDownTerm = _state.Term;
         }
-        else if (!_skippedQuorumCheck && !Quiescence.IsWaking
-            && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
+        else if (!_skippedQuorumCheck && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
         {
             // When all servers are stopped together, the leader outlasts its followers while it looks for a successor.
             _effects.Logger.Log(
@@ -187,7 +185,6 @@ internal sealed partial class LeaderRole
         _effects.Timers.Cancel(NodeTick.Check);
         _machine.Shared.DeliveryLease.Revoke();
         Followers.StopAll();
-        Quiescence.End();
         Drain.Finish();
         foreach (var pending in _proposals.TakeUncommitted())
         {

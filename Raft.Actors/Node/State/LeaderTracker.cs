@@ -23,11 +23,6 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// <summary>The time from the first to the last contact with the current leader; zero if it is unknown.</summary>
     public TimeSpan Tenure => (LastContact - _firstContact) ?? TimeSpan.Zero;
 
-    /// <summary>
-    /// Whether the leader is quiescent, so that its process's coalesced heartbeats replace the group's own.
-    /// </summary>
-    public bool IsQuiescent { get; set; }
-
     /// <summary>Whether the leader's process seems to be gone. The next contact ends the suspicion.</summary>
     public bool IsSuspected { get; set; }
 
@@ -41,7 +36,6 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     {
         Id = leader;
         ObservedAddress = observedAddress;
-        IsQuiescent = false;
         _firstContact = null;
     }
 
@@ -53,10 +47,8 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
         IsSuspected = false;
     }
 
-    /// <summary>
-    /// Returns the time since the last leader contact: zero while quiescent, and null if there was none in this incarnation.
-    /// </summary>
-    public TimeSpan? TimeSinceContact(TimeSpan now) => IsQuiescent ? TimeSpan.Zero : now - LastContact;
+    /// <summary>Returns the time since the last leader contact; null if there was none in this incarnation.</summary>
+    public TimeSpan? TimeSinceContact(TimeSpan now) => now - LastContact;
 
     /// <summary>Returns the time since the last leader contact, or since the start if there was none.</summary>
     public TimeSpan TimeWithoutLeader(TimeSpan now) => now - (LastContact ?? startedAt);

@@ -60,7 +60,6 @@ internal static class HeartbeatFormat
             }
         }
 
-        writer.Bool(message.CanQuiesce);
         WriteRevision(ref writer, message.ReportRevision);
         writer.Bool(message.Report is not null);
         if (message.Report is { } report)
@@ -84,7 +83,6 @@ internal static class HeartbeatFormat
         State = reader.Choice(HasState, HasMetadata, "state flag", out var flags) == HasState
             ? ReadState(ref reader, hasMetadata: flags != 0)
             : null,
-        CanQuiesce = reader.Bool(),
         ReportRevision = ReadRevision(ref reader),
         Report = reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
         LowDisk = reader.Bool() ? new DiskSpace(reader.Index(), reader.Index()) : null,

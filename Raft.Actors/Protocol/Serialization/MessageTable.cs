@@ -50,8 +50,6 @@ internal static class MessageTable
         Peer<BootstrapEntryWritten>("p.bg"),
         Peer<Heartbeat>("p.hb", HeartbeatFormat.Write, HeartbeatFormat.ReadHeartbeat),
         Peer<HeartbeatResponse>("p.hbr", HeartbeatFormat.Write, HeartbeatFormat.ReadResponse),
-        Peer<Quiesce>("p.r"),
-        Peer<CoalescedHeartbeat>("p.p", PeerFormat.Write, PeerFormat.ReadCoalescedHeartbeat),
         Peer<TimeoutNow>("p.tn"),
         PeerWithPayload<ForwardedRequest>("p.fw", WriteForwarded, ReadForwarded),
         Peer<InstallSnapshot>(

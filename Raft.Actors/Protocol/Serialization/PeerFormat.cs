@@ -70,13 +70,4 @@ internal static class PeerFormat
 
     public static AppendEntriesResponse ReadAppendEntriesResponse(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index(), reader.Bool(), reader.Index(), reader.Index(), reader.Index(), reader.Bool());
-
-    public static void Write(ref WireWriter writer, CoalescedHeartbeat message)
-    {
-        writer.Hash(message.Digest);
-        writer.Hashes(message.Tokens);
-    }
-
-    public static CoalescedHeartbeat ReadCoalescedHeartbeat(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Hash(), reader.Hashes(CoalescedHeartbeat.MaxTokens, "tokens"));
 }

@@ -231,7 +231,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             next = [.. known.Except(statuses.Keys)];
             if (next.Count == 0 && health.HasUnconfirmedLinks && linkRounds++ < MaxLinkRounds)
             {
-                // The followers of a quiescent group probe their links only when they are asked for their status.
+                // A follower's probe of its links is still undecided, as after an election or a pause.
                 await delayAsync(LinkRoundInterval);
                 var responsive = health.Members.Where(static member => member.Status is not null);
                 next = [.. responsive.Select(static member => member.Server.Address)];

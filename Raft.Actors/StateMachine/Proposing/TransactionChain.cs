@@ -94,7 +94,7 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
             return;
         }
 
-        // After quiescence, only new heartbeats show whether this clock is wrong, or all of them were corrected meanwhile.
+        // After a pause, only new heartbeats show whether this clock is wrong, or all of them were corrected meanwhile.
         if (CanEvaluate && WallTime is { IsCorrected: true, IsConfirmed: false })
         {
             _isScheduled = true;

@@ -23,7 +23,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     private bool _isRequestingLogEnd;
 
     // A log often ends with entries that are no commands, and which the feed never sees. Asking for its end is a confirmed read,
-    // so asking at every poll would keep the group from quiescing.
+    // so asking at every poll would cost an idle group a heartbeat round each time.
     private long _confirmedLogEnd;
 
     /// <inheritdoc />

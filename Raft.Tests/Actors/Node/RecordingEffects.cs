@@ -30,8 +30,6 @@ internal sealed class RecordingEffects(NodeState state) : NodeEffects(state), IT
 
     public override IActorRef Supervisor => Address("supervisor");
 
-    public override IActorRef? HeartbeatCoalescer => Address("pulse");
-
     // Only a replicator would use it, and Spawn starts no actor.
     public override IRemoting Remoting => null!;
 

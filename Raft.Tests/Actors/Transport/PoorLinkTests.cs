@@ -172,7 +172,6 @@ public sealed class PoorLinkTests : IAsyncLifetime, IDisposable
                   servers = [{ id = n0, address = "{{addresses[0]}}" }, { id = n1, address = "{{addresses[1]}}" }]
                   storage.directory = {{HoconText.Quote(_directory[$"n{index}"])}}
                   apply-on-follower = forward
-                  quiesce-after = 0s
                   admission.max-command-bytes = 256KiB
                 }
                 akka.loglevel = OFF

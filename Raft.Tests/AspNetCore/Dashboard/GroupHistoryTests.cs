@@ -34,21 +34,6 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Quiescent_follower_records_the_leader_without_querying_it()
-    {
-        var quiescent = HttpApiFixture.Status with
-        {
-            Role = RaftRole.Follower,
-            LeaderId = new ServerId("n2"),
-            IsQuiescent = true,
-        };
-
-        Assert.Equal("n2", (GroupHistory.Empty with { Own = quiescent }).Record(StartTime).Samples[0].Leader);
-        Assert.Null(
-            (GroupHistory.Empty with { Own = quiescent with { IsQuiescent = false } }).Record(StartTime).Samples[0].Leader);
-    }
-
-    [Fact]
     [Trait("Category", LongTest.Category)]
     public void History_actor_tracks_local_status_leader_status_and_events()
     {

@@ -246,13 +246,13 @@ public sealed class OutboxRelayTests
     }
 
     [Fact]
-    public void Quiescent_leader_renews_its_lease_for_a_retry()
+    public void Idle_leader_retries_after_a_long_backoff()
     {
         var settings = new OutboxSettings { MinBackoff = TimeSpan.FromSeconds(30) };
-        var office = new PostOffice(3, settings, canQuiesce: true) { OnAttempt = static attempt => attempt.Fail() };
+        var office = new PostOffice(3, settings) { OnAttempt = static attempt => attempt.Fail() };
         office.Post("a");
         office.Group.Advance(seconds: 14);
-        Assert.True(office.Group.Status.IsQuiescent);
+        Assert.NotEmpty(office.Tried);
         office.OnAttempt = static attempt => attempt.Succeed();
 
         office.Group.Advance(seconds: 25);

@@ -13,14 +13,14 @@ namespace Raft.Tests.Tables.Outbox;
 /// <summary>A simulated group whose outbox attempts a test watches, and ends when and how it likes.</summary>
 internal sealed class PostOffice
 {
-    public PostOffice(int servers, OutboxSettings? outbox = null, string name = "test", bool canQuiesce = false)
+    public PostOffice(int servers, OutboxSettings? outbox = null, string name = "test")
     {
         Settings = new RaftSettings { Group = name, ServerId = new("n1"), Outbox = outbox ?? new OutboxSettings() };
         Group = new ScriptedGroup(servers, static () => new Scripted<int>(), environment => environment with
         {
             Settings = environment.Settings with { Outbox = Settings.Outbox, Timers = Settings.Timers },
             Layer = new TypedLayer { Outbox = Handlers.ForGroup(name) with { DeliverAsync = Begin } },
-        }, canQuiesce);
+        });
     }
 
     public ScriptedGroup Group { get; }

@@ -12,12 +12,10 @@ namespace Raft.Tests.Tables.Releases;
 /// <summary>Tests that a new build checks all data before it is ready, and that this never makes all servers unready.</summary>
 public sealed class DataCheckTests
 {
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Unconvertible_row_stops_the_rollout_at_its_first_server_until_it_is_repaired(bool canQuiesce)
+    [Fact]
+    public void Unconvertible_row_stops_the_rollout_at_its_first_server_until_it_is_repaired()
     {
-        var group = Start(servers: 3, canQuiesce: canQuiesce);
+        var group = Start(servers: 3);
         group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
         var first = FollowersOf(group)[0];
 
@@ -468,9 +466,9 @@ public sealed class DataCheckTests
         Assert.Contains("'99' of State: a name must have two parts", group.Status.ReleaseConflict);
     }
 
-    private static ScriptedGroup Start(int servers, int rows = 100, bool canQuiesce = false)
+    private static ScriptedGroup Start(int servers, int rows = 100)
     {
-        var group = new ScriptedGroup(servers, static () => new Registry(), canQuiesce: canQuiesce);
+        var group = new ScriptedGroup(servers, static () => new Registry());
         group.Do((Registry old) => Enumerable.Range(0, rows).ToList().ForEach(key => old.Register(key)));
         return group;
     }

@@ -37,12 +37,10 @@ public sealed class RefusedReleaseTests
         Assert.NotEqual(deployed.Id, Assert.IsType<LeadershipTransferred>(group.Ask(new TransferLeadership())).LeaderId);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Leader_with_a_refused_release_stays_only_until_a_voter_is_rolled_back(bool canQuiesce)
+    [Fact]
+    public void Leader_with_a_refused_release_stays_only_until_a_voter_is_rolled_back()
     {
-        var group = Start(canQuiesce);
+        var group = Start();
         group.Deploy(static () => new Release<string>());
         var term = group.Status.Term;
         group.Advance(seconds: 30);
@@ -58,12 +56,11 @@ public sealed class RefusedReleaseTests
     }
 
     [Theory]
-    [InlineData(1, false)]
-    [InlineData(3, false)]
-    [InlineData(3, true)]
-    public void Refused_release_on_all_servers_begins_no_migration(int servers, bool canQuiesce)
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Refused_release_on_all_servers_begins_no_migration(int servers)
     {
-        var group = new ScriptedGroup(servers, static () => new Reminding(), canQuiesce: canQuiesce);
+        var group = new ScriptedGroup(servers, static () => new Reminding());
         group.Do<Reminding>(static release => release.Data.Rows[0] = new Row<int>(5));
 
         group.Deploy(static () => new Migrating<string>());
@@ -99,9 +96,9 @@ public sealed class RefusedReleaseTests
         Assert.Equal(1, group.Status.Configuration.StateMachineVersion);
     }
 
-    private static ScriptedGroup Start(bool canQuiesce = false)
+    private static ScriptedGroup Start()
     {
-        var group = new ScriptedGroup(3, static () => new Release<int>(), canQuiesce: canQuiesce);
+        var group = new ScriptedGroup(3, static () => new Release<int>());
         Assert.IsType<Applied>(group.Ask(new Apply(Store(5))));
         return group;
     }

@@ -38,12 +38,11 @@ public sealed class WallTimeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Quiescent_group_notices_a_wrong_clock_and_its_correction(bool isOnLeader)
+    public void Idle_group_notices_a_wrong_clock_and_its_correction(bool isOnLeader)
     {
-        var group = new ScriptedGroup(3, static () => new Scripted<int>(), canQuiesce: true);
+        var group = new ScriptedGroup(3, static () => new Scripted<int>());
         group.Advance(seconds: 10);
         var before = group.Status;
-        Assert.True(before.IsQuiescent);
         var wrong = group.Group.Servers.First(server => (server == group.Leader) == isOnLeader);
 
         wrong.StepClock(Month);
@@ -52,7 +51,7 @@ public sealed class WallTimeTests
 
         wrong.StepClock(-Month);
         group.Advance(seconds: 5);
-        Assert.True(group.Status is { ClockProblem: null, IsQuiescent: true });
+        Assert.Null(group.Status.ClockProblem);
         Assert.Equal(before.Term, group.Status.Term);
     }
 

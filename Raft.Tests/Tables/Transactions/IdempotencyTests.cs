@@ -56,7 +56,7 @@ public sealed class IdempotencyTests
         var retention = TimeSpan.FromMinutes(2);
         var limits = new TransactionSettings { Quota = 64_000, MaxBytes = 16_384, IdempotencyRetention = retention };
         var configure = ScriptedGroup.With(all => all with { Transactions = limits });
-        var group = new ScriptedGroup(3, static () => new Scripted<long>(), configure, canQuiesce: true);
+        var group = new ScriptedGroup(3, static () => new Scripted<long>(), configure);
         Assert.Equal("1", ResultOf(group.Ask(Keyed("0"))));
         var responses = group.AskTogether([.. Enumerable.Range(1, 500).Select(static number => Keyed($"{number}"))]);
         Assert.Contains(responses, static response => response is QuotaExceeded);

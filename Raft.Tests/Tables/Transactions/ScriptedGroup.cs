@@ -65,9 +65,7 @@ internal sealed class ScriptedGroup
     private readonly Dictionary<SimulatedServer, Func<TypedStateMachine>> _releases = [];
     private readonly Dictionary<SimulatedServer, ServerMetrics> _metrics = [];
 
-    public ScriptedGroup(
-        int servers, Func<TypedStateMachine> release, Func<RaftEnvironment, RaftEnvironment>? configure = null,
-        bool canQuiesce = false)
+    public ScriptedGroup(int servers, Func<TypedStateMachine> release, Func<RaftEnvironment, RaftEnvironment>? configure = null)
     {
         Configure = configure ?? (static same => same);
         _world =
@@ -75,7 +73,6 @@ internal sealed class ScriptedGroup
         var plan = new GroupPlan
         {
             Servers = servers,
-            CanQuiesce = canQuiesce,
             Configure = CreateEnvironment,
             NewFeed = static _ => new ChangeFeed(1 << 20),
         };

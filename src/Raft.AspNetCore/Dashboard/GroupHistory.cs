@@ -40,8 +40,7 @@ internal sealed record GroupHistory(
             ? (leader.CommitIndex, leader.Term)
             : (Own?.CommitIndex ?? 0, Own?.Term ?? 0);
         var hasAdvanced = !Samples.IsEmpty && commitIndex > Samples[^1].CommitIndex;
-        var leaderId = Leader?.ServerId.Value ?? (Own is { IsQuiescent: true } ? Own.LeaderId.Value : null);
-        var sample = new GroupSample(now, commitIndex, term, leaderId, hasAdvanced ? Leader?.CommandTimes : null);
+        var sample = new GroupSample(now, commitIndex, term, Leader?.ServerId.Value, hasAdvanced ? Leader?.CommandTimes : null);
         return this with { Samples = (Samples.Count < MaxSamples ? Samples : Samples.RemoveAt(0)).Add(sample) };
     }
 

@@ -86,9 +86,7 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         if (status.ServerId == _self)
         {
             _history = _history with { Own = status };
-
-            // Poll a quiescent leader only on demand: its status does not change, and a process may have a thousand groups.
-            if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader } && (!status.IsQuiescent || _waiting.Count > 0))
+            if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader })
             {
                 Remoting.Of(Context.System).Select($"{leader}/user/raft-{_group}").Tell(new GetStatus(), Self);
                 return;

@@ -130,7 +130,6 @@ internal sealed class StatusEndpoints(
             status.LeaderAddress,
             LeaderMetadata = status.Leader?.Metadata is { Count: > 0 } metadata ? metadata : null,
             LastLeaderContactMs = Milliseconds(status.LastLeaderContact),
-            status.IsQuiescent,
             status.IsDiskFull,
             status.IsLogFull,
             status.SnapshotProblem,

@@ -22,8 +22,6 @@ internal readonly record struct ReadPoint(long Index, StateVersion Version);
 /// <param name="probeInterval">The time between two probes.</param>
 internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<ReadPoint?>> probe, TimeSpan probeInterval)
 {
-    private const int MaxQuietRounds = 24;
-
     // A long poll is lost if its server crashes, so it is reissued after this time.
     private static readonly TimeSpan PollDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
@@ -48,10 +46,6 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private int _generation;
     private int _waitingQueries;
     private bool _isProbing;
-
-    // The number of periodic probes that are still to be skipped. A probe would wake a quiescent group, so most are skipped while
-    // nothing happens. Anything other than a long poll that ends without a change resets this to 0.
-    private int _quietRounds;
     private bool _isClosed;
 
     /// <summary>
@@ -90,7 +84,6 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         lock (_lock)
         {
             _highestRead = Math.Max(_highestRead, read.Index);
-            _quietRounds = 0;
             var version = read.Version;
             if (!_newestRead.Continues(version))
             {
@@ -162,18 +155,11 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         (long Index, StateVersion Version) newestSeen;
         lock (_lock)
         {
-            if (_quietRounds-- > 0)
-            {
-                return;
-            }
-
-            _quietRounds = MaxQuietRounds;
             newestSeen = (Math.Max(_highestRead, _nextIndex - 1), _newestRead);
         }
 
         if (await probe().ConfigureAwait(false) is not { } current)
         {
-            EndQuietRounds();
             return;
         }
 
@@ -204,14 +190,6 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
-    private void EndQuietRounds()
-    {
-        lock (_lock)
-        {
-            _quietRounds = 0;
-        }
-    }
-
     private void StartPolls()
     {
         foreach (var server in servers.Where(_polled.Add))
@@ -229,7 +207,6 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
             await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!response.IsCompletedSuccessfully || !ProcessResponse(await response.ConfigureAwait(false), generation))
             {
-                EndQuietRounds();
                 await Task.Delay(RetryDelay).ConfigureAwait(false);
             }
         }
@@ -268,7 +245,6 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
                     }
 
                     _nextIndex = read.Next;
-                    _quietRounds = 0;
                     return true;
                 case ChangesCompacted gap when gap.CompactedIndex >= _nextIndex:
                     WakeAll(gap.CompactedIndex);

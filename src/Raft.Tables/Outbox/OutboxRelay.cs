@@ -336,7 +336,10 @@ internal sealed class OutboxRelay
         }
     }
 
-    /// <summary>Asks for a round of heartbeats, because a quiescent leader would not renew its lease by itself.</summary>
+    /// <summary>
+    /// Asks for a round of heartbeats when the leader lease has lapsed, as after a pause. The response runs the relay again,
+    /// which a renewal alone does not.
+    /// </summary>
     private void RequestLease()
     {
         if (!_replica.Timers.IsTimerActive(LeaseRequest) && _bulkheads.Values.Any(static bulkhead => bulkhead.HasWaiting))

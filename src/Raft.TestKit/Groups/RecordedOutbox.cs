@@ -1,6 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Tables.Outbox;
-using Raft.Tables.Transactions;
 using Raft.TestKit.Servers;
 
 namespace Raft.TestKit.Groups;
@@ -22,8 +21,7 @@ internal sealed class RecordedOutbox(TestRunner runner)
     /// <summary>Returns whether a leader has applied its whole log, and each message is parked or waits behind one.</summary>
     public static bool IsSettledOn(SimulatedServer leader) =>
         leader.Observe() is { } node && node.LastApplied == node.Log.LastIndex
-        && (ITypedSlots.Of(leader.StateMachine)?.Targets ?? [])
-            .SelectMany(static target => target.Machine.Rows.Outbox.Heads)
+        && (TypedStateMachine.Unwrap(leader.StateMachine)?.Rows.Outbox.Heads ?? [])
             .All(static message => message.Record.IsParked);
 
     /// <summary>Returns the deliveries of one type in their order, including repeats.</summary>

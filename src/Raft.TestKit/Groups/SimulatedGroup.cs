@@ -20,9 +20,6 @@ internal sealed record GroupPlan
 
     public required int Servers { get; init; }
 
-    /// <summary>Whether the group stops its heartbeats while it is idle.</summary>
-    public bool CanQuiesce { get; init; }
-
     /// <summary>The number of additional servers, which run without a configuration until an operator adds them.</summary>
     public int Spares { get; init; }
 
@@ -122,7 +119,6 @@ internal sealed class SimulatedGroup
             StateDirectory = () => CreateStateDirectory(server),
             Remoting = Remoting.Of(_world.System),
             Files = _files[server],
-            HeartbeatCoalescer = _plan.CanQuiesce ? Network.StartCoalescedHeartbeat(server, incarnation) : null,
         };
         server.Start(_world, incarnation, _plan.Configure(server, environment));
     }

@@ -1,13 +1,10 @@
-using Raft.Actors.StateMachine.Replica;
-using Raft.Tables.Transactions;
-
 namespace Raft.TestKit.Histories;
 
 /// <summary>
 /// Wraps the state machine under test on one server, and records each applied command in the <see cref="AppliedLog"/>.
 /// </summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
-    : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver, ITypedSlots
+    : IStateMachine, IVersionedStateMachine, ITypedSource, IConfigurationObserver, IRestoreObserver
 {
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
@@ -25,23 +22,6 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
         log.Apply(server, machine, commands, results);
 
     public ITimerQueue? Timers => ITimerQueue.Of(machine);
-
-    public IEnumerable<TransactionTarget> Targets => Slots.Targets;
-
-    public ICommandFilter? Filter => (machine as ITypedSource)?.Filter;
-
-    public TypedStateMachine? Prototype => machine as TypedStateMachine;
-
-    public IEnumerable<TypedStateMachine> Machines => Slots.Machines;
-
-    private ITypedSlots Slots => (ITypedSlots)machine;
-
-    public CommandRoute GetRoute(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
-        Slots.GetRoute(command, extensions);
-
-    public ReadOnlyMemory<byte> GetExtensions(int slot) => Slots.GetExtensions(slot);
-
-    public TransactionTarget? FindTarget(ReadOnlySpan<byte> extensions) => Slots.FindTarget(extensions);
 
     public object? Query(object query) => machine.Query(query);
 

@@ -1,5 +1,4 @@
 using Akka.Serialization;
-using Raft.Actors.Replication.Quiescence;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
@@ -87,15 +86,6 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     public void Add(SimulatedServer server) => _servers.Add(server.Id, server);
 
     public IPeerResolver ResolverOf(SimulatedServer server, Incarnation incarnation) => new Resolver(this, server, incarnation);
-
-    /// <summary>Starts the coalesced heartbeat actor of a server's process, connected to this network.</summary>
-    public IActorRef StartCoalescedHeartbeat(SimulatedServer server, Incarnation incarnation) =>
-        incarnation.CoalescedHeartbeat = world.Spawn(
-            incarnation,
-            CoalescedHeartbeatActor.Props(
-                process => new Link(this, server, incarnation, _servers[new ServerId(process.Host!)], null, process.ToString()),
-                dispatcher: string.Empty),
-            "pulse");
 
     /// <summary>Returns the reference by which a server's discovery reaches the one at an address.</summary>
     public IActorRef LinkToDiscovery(SimulatedServer from, string address) =>
@@ -273,7 +263,6 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             : new Link(this, to, incarnation, from, new Target(sender, senderIncarnation));
         var receiver = message switch
         {
-            CoalescedHeartbeat => incarnation.CoalescedHeartbeat!,
             DescribeServer or DiscoveryVoteRequest => incarnation.Discovery!,
             _ => target?.Actor ?? NodeOf(incarnation),
         };

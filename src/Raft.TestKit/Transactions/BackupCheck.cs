@@ -4,11 +4,10 @@ using Raft.Settings;
 using Raft.Tables.Outbox;
 using Raft.Tables.Releases;
 using Raft.Tables.Serving;
-using Raft.Tables.Transactions;
 
 namespace Raft.TestKit.Transactions;
 
-/// <summary>Runs a new server's data check on the states in a backup archive, with one state in memory at a time.</summary>
+/// <summary>Runs a new server's data check on a group's state in a backup archive.</summary>
 /// <param name="factory">Creates an empty state machine of this release.</param>
 /// <param name="messageTypes">The types that this release's outbox handlers take.</param>
 internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<Type> messageTypes)
@@ -29,7 +28,7 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
         var manifest = await BackupClient.VerifyWithAsync(codec, archive, cancellationToken).ConfigureAwait(false);
         var group = manifest.Groups.FirstOrDefault(one => one.Name == name) ?? throw new InvalidDataException(
             $"the backup has no group '{name}'; pass one of {string.Join(", ", manifest.Groups.Select(static one => one.Name))}");
-        var needed = group.Parts.Max(static part => (int?)part.Version);
+        var needed = group.Part.Version;
         if (needed > factory().Validate().Schema.Version)
         {
             return [$"the data has passed migration {needed}, which this release lacks; keep all earlier migrations"];
@@ -38,14 +37,8 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
         archive.Position = 0;
         using var decoded = codec.DecodeBackup(archive);
         var reader = new ArchiveReader(decoded);
-        foreach (var part in group.Parts.OrderBy(static part => part.Number))
-        {
-            if (await LoadAsync(reader.StateBlocksOfAsync(part, cancellationToken)).ConfigureAwait(false) is { } machine)
-            {
-                Check(new TransactionTarget(machine, part.Slot ?? 0), cancellationToken);
-            }
-        }
-
+        var machine = await LoadAsync(reader.BlocksOfAsync(group.Part, cancellationToken)).ConfigureAwait(false);
+        Check(machine, cancellationToken);
         return _findings > MaxProblems ? [.. _problems.Take(MaxProblems), $"{_findings} findings in all"] : _problems;
     }
 
@@ -59,43 +52,35 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
     private static OutboxHandlers AddIdleHandler<T>(OutboxHandlers handlers)
         where T : notnull => handlers.Add<T>(static (_, _) => Task.CompletedTask);
 
-    /// <summary>Returns null for a slot that has never had a command.</summary>
-    private async Task<TypedStateMachine?> LoadAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks)
+    private async Task<TypedStateMachine> LoadAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks)
     {
         var machine = factory();
-        var isEmpty = true;
         using var restore = machine.Rows.BeginLoad();
         await foreach (var block in blocks.ConfigureAwait(false))
         {
             restore.Add(block);
-            isEmpty = false;
-        }
-
-        if (isEmpty)
-        {
-            return null;
         }
 
         restore.Complete();
         return machine;
     }
 
-    private void Check(TransactionTarget target, CancellationToken cancellationToken)
+    private void Check(TypedStateMachine machine, CancellationToken cancellationToken)
     {
-        if (target.Machine.FindConflict(_outbox, hasServed: false) is { } conflict)
+        if (machine.FindConflict(_outbox, hasServed: false) is { } conflict)
         {
             _problems.Add(conflict);
             return;
         }
 
-        var check = target.Machine.GetCheck(Build);
+        var check = machine.GetCheck(Build);
         var maxBytes = new TransactionSettings().MaxBytes;
         while (!check.IsComplete)
         {
             cancellationToken.ThrowIfCancellationRequested();
             check.TryStep(row => EffectCheck.Covers(row)
-                ? EffectCheck.Run(target, row, _outbox)
-                : RowCheck.Run(target.Machine.Schema, target.Machine.Rows.Store, row, maxBytes));
+                ? EffectCheck.Run(machine, row, _outbox)
+                : RowCheck.Run(machine.Schema, machine.Rows.Store, row, maxBytes));
         }
 
         _findings += check.Findings.Count;

@@ -58,9 +58,6 @@ internal sealed class Incarnation
     /// <summary>The current node instance, which changes whenever the supervisor restarts the node.</summary>
     public RaftNode? Node { get; set; }
 
-    /// <summary>The process's coalesced heartbeat actor, or null if its groups never quiesce.</summary>
-    public IActorRef? CoalescedHeartbeat { get; set; }
-
     /// <summary>The server's discovery actor, or null if it has none.</summary>
     public IActorRef? Discovery { get; set; }
 

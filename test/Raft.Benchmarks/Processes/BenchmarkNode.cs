@@ -103,8 +103,7 @@ internal sealed class BenchmarkNode
                 TimeSpan.FromSeconds(Parse(warmUp) + Parse(seconds))), Parse(warmUp)),
         ["calls", var clients, var bytes, var reads, var warmUp, var seconds] =>
             (await CallAsync(Parse(clients), Parse(bytes), Parse(reads), Parse(warmUp), Parse(seconds))).Encode(),
-        ["groups"] => await CountGroupsAsync(),
-        ["wake", var count] => await WakeAsync(Parse(count)),
+        ["led-groups"] => await CountLedGroupsAsync(),
         [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
         ["probe"] => _probe.Start(),
         ["probed"] => await _probe.FirstAsync(),
@@ -149,38 +148,13 @@ internal sealed class BenchmarkNode
             status.Snapshot.Size)
         : new NodeStatus("Unavailable", 0, 0, 0, 0, 0);
 
-    private async Task<RaftStatus?[]> StatusesAsync() => await Task.WhenAll(
-        _groups.Select(static async group => await group.Ask<object>(new GetStatus(), AskTimeout) as RaftStatus));
-
-    /// <summary>
-    /// Returns the number of groups that this server leads and whose whole log it has applied, and the number of groups that
-    /// are quiescent on this server.
-    /// </summary>
-    private async Task<string> CountGroupsAsync()
+    /// <summary>Returns the number of groups that this server leads and whose whole log it has applied.</summary>
+    private async Task<string> CountLedGroupsAsync()
     {
-        var all = await StatusesAsync();
-        var led = all.Count(static status => status is { Role: RaftRole.Leader } && status.LastApplied == status.LastLogIndex);
-        return $"{led} {all.Count(static status => status is { IsQuiescent: true })}";
-    }
-
-    /// <summary>
-    /// Sends one command each to some quiescent groups that this server leads, and returns the latencies in milliseconds.
-    /// </summary>
-    private async Task<string> WakeAsync(int count)
-    {
-        var times = new List<double>();
-        var quiescent = Enumerable.Zip(_groups, await StatusesAsync())
-            .Where(static group => group.Second is { Role: RaftRole.Leader, IsQuiescent: true });
-        foreach (var (group, _) in quiescent.Take(count))
-        {
-            // The delay lets the threads go idle again.
-            await Task.Delay(TimeSpan.FromMilliseconds(100));
-            var clock = Stopwatch.StartNew();
-            _ = await group.Ask<Applied>(new Apply(new byte[256]), AskTimeout);
-            times.Add(clock.Elapsed.TotalMilliseconds);
-        }
-
-        return string.Join(' ', times.Select(static time => time.ToString("R", CultureInfo.InvariantCulture)));
+        var all = await Task.WhenAll(_groups.Select(static group => group.Ask<object>(new GetStatus(), AskTimeout)));
+        return all.OfType<RaftStatus>()
+            .Count(static status => status.Role == RaftRole.Leader && status.LastApplied == status.LastLogIndex)
+            .ToString(CultureInfo.InvariantCulture);
     }
 
     private async Task<string> SnapshotAsync()

@@ -28,8 +28,6 @@ internal sealed partial record Mutation
             "request.Group == state.Configuration.Identity", "true") with { Needs = "archive,new group" },
         ForProduct("archive: regression: an exporter's successor confirms its copy", "StateMachine/Exporting/Confirmation.cs",
             "Entry.Configuration.MatchesJournal(server, report.Journal)", "true") with { Needs = "ledger,divergence,races" },
-        ForProduct("archive: regression: a quiescent group cannot be opened", "Node/Leader/LeaderQuiescence.cs",
-            "MembershipRequest or OpenGroup or", "MembershipRequest or") with { Needs = "archive,new group" },
         ForProduct("archive: a replay starts without the sessions", "StateMachine/Replaying/ScratchReplica.cs",
             "_sessions.Complete();", "") with { Needs = "archive" },
         ForProduct("archive: a group that waits accepts commands", "Node/Leader/Proposals/ProposalValidator.cs",

@@ -49,7 +49,6 @@ internal sealed class CheckedGroup
             Faults = swarm.Network,
             OnSend = (server, message, requester) =>
             {
-                QuiesceCount += message is Quiesce ? 1 : 0;
                 Rules!.CheckSent(server, message, requester);
                 Rules.Reads.OnSent(message);
             },
@@ -97,9 +96,6 @@ internal sealed class CheckedGroup
     public int Crashes { get; private set; }
 
     public int Starts { get; private set; }
-
-    /// <summary>The number of Quiesce messages that leaders have sent.</summary>
-    public int QuiesceCount { get; private set; }
 
     /// <summary>
     /// The maximum downtime after a crash that does not specify one. The limit is needed because a write that started before
@@ -157,9 +153,6 @@ internal sealed class CheckedGroup
             _codec,
             SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
-            HeartbeatCoalescer = _swarm.Settings.QuiesceAfter > TimeSpan.Zero
-                ? Network.StartCoalescedHeartbeat(server, incarnation)
-                : null,
             Remoting = Remoting.Of(_world.System),
             ArePeersAuthenticated = _arePeersAuthenticated,
             StateDirectory = static () => "simulated",

@@ -76,7 +76,7 @@ internal sealed record Swarm
 
     public static Swarm Draw(ulong seed, bool isDurable = false)
     {
-        var swarm = WithQuiescence(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
+        var swarm = WithSlowClients(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
         return swarm with
         {
             Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) },
@@ -93,18 +93,20 @@ internal sealed record Swarm
         ScrubInterval = TimeSpan.FromSeconds(random.Pick(1, 5)),
     };
 
-    /// <summary>
-    /// Enables quiescence in half of the seeds, usually with a very short delay. Half of those seeds use a few slow clients,
-    /// so that the group is idle long enough to quiesce.
-    /// </summary>
-    private static Swarm WithQuiescence(Swarm swarm, SeededRandom random)
+    /// <summary>Gives a quarter of the seeds a few slow clients, so that the group is often idle.</summary>
+    private static Swarm WithSlowClients(Swarm swarm, SeededRandom random)
     {
-        var after = random.Chance(0.5) ? TimeSpan.Zero : Milliseconds(random.Pick(1, 1, 100, 2000));
-        var withQuiescence = swarm with { Settings = swarm.Settings with { QuiesceAfter = after } };
-        return after == TimeSpan.Zero || random.Chance(0.5) ? withQuiescence : withQuiescence with
+        if (random.Chance(0.5))
+        {
+            return swarm;
+        }
+
+        // This draw is unused, but the recorded seeds depend on it.
+        _ = random.Pick(1, 1, 100, 2000);
+        return random.Chance(0.5) ? swarm : swarm with
         {
             // The clients' sessions must outlast their think times (seed 26122600119).
-            Settings = withQuiescence.Settings with
+            Settings = swarm.Settings with
             {
                 Sessions = swarm.Settings.Sessions with
                 {

@@ -107,7 +107,7 @@ internal sealed partial class RaftRules
 
                 CheckFollowerAcknowledgment(server, response.Header.To, response.MatchIndex, term);
                 break;
-            case AppendEntries or Heartbeat or Quiesce when _leaders.GetValueOrDefault(term).Server != server.Id:
+            case AppendEntries or Heartbeat when _leaders.GetValueOrDefault(term).Server != server.Id:
                 Report($"{server.Id} acted as the leader of term {term}, whose leader is "
                     + $"{_leaders.GetValueOrDefault(term).Server}");
                 break;

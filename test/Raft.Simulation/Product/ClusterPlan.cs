@@ -68,11 +68,10 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
         var random = SeededRandom.Stream(seed, "plan");
         var servers = random.Pick(3, 3, 3, 3, 4, 5);
         var spare = random.Pick(0, 1, 1, servers);
-        RetiredDraws.Skip(random, draws: 3);
+        RetiredDraws.Skip(random, draws: 4);
         var group = new ServicePlan(servers + spare)
         {
             Spare = spare,
-            QuiesceAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
             Network = new NetworkFaults
             {
                 MaxDelay = TimeSpan.FromMilliseconds(random.Pick(2, 20)),

@@ -19,8 +19,6 @@ internal sealed record ServicePlan(int Servers)
 
     public long CatchUpBytesPerSecond { get; init; }
 
-    public TimeSpan QuiesceAfter { get; init; } = TimeSpan.FromSeconds(2);
-
     public NetworkFaults Network { get; init; } = new();
 
     public SnapshotSettings Snapshots { get; init; } = new() { Plugin = GroupPlan.SnapshotPlugin };

@@ -41,9 +41,7 @@ internal sealed class SimulatedProcess(SimulatedHosts hosts, SimulatedServer ser
             InitialConfiguration = hosts.InitialConfiguration.Contains(Id) ? hosts.InitialConfiguration : Configuration.Empty,
             Membership = new() { CatchUpBytesPerSecond = hosts.Plan.CatchUpBytesPerSecond },
             Snapshots = hosts.Plan.Snapshots,
-            QuiesceAfter = hosts.Plan.QuiesceAfter,
         };
-        var coalescedHeartbeat = hosts.Network.StartCoalescedHeartbeat(server, incarnation);
         var reserve = settings.Admission.DiskReserve;
         hosts.Watch(incarnation, server);
         var environment = hosts.Configure(server, new RaftEnvironment(
@@ -54,7 +52,6 @@ internal sealed class SimulatedProcess(SimulatedHosts hosts, SimulatedServer ser
             SeededRandom.Stream(hosts.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
             Remoting = Remoting.Of(hosts.World.System),
-            HeartbeatCoalescer = coalescedHeartbeat,
             Layer = new TypedLayer(),
             MeasureDisk = () => (IsDiskFull ? reserve / 2 : 10 * reserve, 20 * reserve),
         });

@@ -27,13 +27,6 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
         new(
             "term SERVER = TERM",
             NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Term ?? server.Disk.Durable.Term)),
-        new("quiescent SERVER = yes | no", static (world, tokens) =>
-        {
-            var server = world.Server(tokens.TakeServer(), tokens.Line);
-            tokens.Expect("=");
-            var expected = tokens.Take("yes or no");
-            return () => Compare(expected, CheckedGroup.Observe(server) is { IsQuiescent: true } ? "yes" : "no");
-        }),
         new("committed SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.CommitIndex)),
         new("applied SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.LastApplied)),
         new("stopped SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.StoppedAt)),

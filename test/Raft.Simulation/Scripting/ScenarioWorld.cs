@@ -111,7 +111,7 @@ internal sealed class ScenarioWorld
     {
         var config = ConfigurationFactory.ParseString($$"""
             raft { group = {{CheckedGroup.Group}}, server-id = n1, snapshots.plugin = "{{Swarm.SnapshotPlugin}}" }
-            raft { quiesce-after = 0s, integrity { check-interval = 0s, scrub-interval = 0s } }
+            raft.integrity { check-interval = 0s, scrub-interval = 0s }
             {{string.Join('\n', _settings)}}
             """);
         var settings = WithInternalLimits(RaftSettings.Create(config), config.GetConfig("raft"));

@@ -221,7 +221,6 @@ internal static class Simulation
 
         var counts = new Dictionary<string, int>(nemesis.InjectedCounts)
         {
-            ["quiescence"] = group.QuiesceCount,
             ["consistency check"] = rules.Checks,
         };
         return new SimulationResult(

@@ -43,11 +43,8 @@ internal sealed class ConsistencyChecks(
     private TimeSpan _notBefore;
     private bool _isProbing;
 
-    /// <summary>
-    /// Whether a consistency check is waiting for state hashes. The group must not quiesce meanwhile, because the hashes
-    /// arrive with heartbeat responses.
-    /// </summary>
-    public bool IsRunning =>
+    /// <summary>Whether a consistency check is waiting for state hashes.</summary>
+    private bool IsRunning =>
         _startedIndex > machine.LastApplied
         || integrity.Check?.Index > Math.Max(_concludedIndex, integrity.LastCheck?.Index ?? 0);
 
@@ -124,10 +121,7 @@ internal sealed class ConsistencyChecks(
         admission.Propose(new Proposal(EntryKind.Witness, witness, default, effects.Sender), null);
     }
 
-    /// <summary>
-    /// Concludes the running consistency check, or schedules the next one with a timer that also fires while the group is
-    /// quiescent.
-    /// </summary>
+    /// <summary>Concludes the running consistency check, or schedules the next one.</summary>
     public void OnTick()
     {
         if (!state.Settings.AreChecksEnabled || !IsReady)
@@ -150,7 +144,7 @@ internal sealed class ConsistencyChecks(
         _dueAt = null;
         if (_isProbing || IsRunning || !IsReady)
         {
-            // In these cases the leader is not quiescent, so a later tick reschedules the check.
+            // A later tick reschedules the check.
             return;
         }
 

@@ -21,8 +21,6 @@ internal sealed class EffectDrain(
     private DrainEffects? _current;
     private TimeSpan? _finishedAt;
 
-    public bool IsActive => _current is not null;
-
     /// <summary>Returns whether the leadership may end now. If not, the drain has begun.</summary>
     public bool TryFinish()
     {
@@ -93,7 +91,7 @@ internal sealed class EffectDrain(
         _held.Clear();
     }
 
-    /// <inheritdoc cref="LeaderQuiescence.RefuseHeld"/>
+    /// <summary>Rejects the held requests, except for a shutdown, which completes when the node stops.</summary>
     public void RefuseHeld(RaftFailure reason)
     {
         _held.FindAll(static held => held.Request is not Shutdown).ForEach(held => effects.Tell(held.Client, reason));

@@ -28,11 +28,6 @@ internal sealed class LeadershipTransferInitiator(
     private TimeSpan _nextAttemptAt;
     private TimeSpan? _slowSince;
 
-    /// <summary>Whether a later tick may start a transfer although no request arrives, so the group must not quiesce.</summary>
-    public bool MayTransferSoon =>
-        drain.IsActive || health.StateMachine.QueryDuration > state.Settings.HeartbeatInterval || state.IsLogFull
-        || followers.Members.Any(IsPreferred) || _slowSince is not null || followers.Members.Any(HasBetterRelease);
-
     /// <summary>Describes this leader if it has been much slower than a healthy voter for a while; otherwise null.</summary>
     public string? SlowReason => state.Now - _slowSince > state.Settings.MaxLag
         ? $"it needs {(long)OwnPace.Command.TotalMilliseconds} ms for a command and {(long)OwnPace.Write.TotalMilliseconds} ms "

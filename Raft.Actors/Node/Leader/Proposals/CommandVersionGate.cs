@@ -16,7 +16,7 @@ internal sealed class CommandVersionGate(
     NodeState state, NodeEffects effects, StateMachineProxy machine, ReleaseReadiness release, Followers followers)
 {
     /// <summary>Whether every member supports a higher version, which has not been appended yet.</summary>
-    public bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
+    private bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
 
     /// <summary>
     /// Returns a configuration with the highest version that every member has recently announced, or null if that is not

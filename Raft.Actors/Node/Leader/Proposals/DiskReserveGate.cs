@@ -73,11 +73,9 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
         return Quorum.IsReached(withRoom, voters.Length) ? null : full;
     }
 
-    /// <summary>Returns whether a follower responds, or has had no time to since the election or the last quiescence.</summary>
+    /// <summary>Returns whether a follower responds, or has had no time to since the election.</summary>
     private bool IsResponsive(FollowerActors follower) =>
-        follower.QuiescenceToken is not null
-        || state.Now - follower.QuiescentUntil <= state.Settings.HeartbeatTimeout
-        || state.Now - (follower.LastResponseAt ?? leadership.StartedAt) <= state.Settings.HeartbeatTimeout;
+        state.Now - (follower.LastResponseAt ?? leadership.StartedAt) <= state.Settings.HeartbeatTimeout;
 }
 
 /// <summary>The result of <see cref="IDiskReserveRule"/> for one command, or the message of its exception.</summary>

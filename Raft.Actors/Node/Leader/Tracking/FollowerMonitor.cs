@@ -56,12 +56,9 @@ internal sealed class FollowerMonitor(
 
         if (ServerMetrics.AreFollowerGaugesEnabled)
         {
-            UpdateMetrics();
+            state.Metrics.SetFollowers(leadership.Term, [.. followers.Members.Select(MetricsOf)]);
         }
     }
-
-    /// <summary>Updates the gauges for follower lag and last contact.</summary>
-    public void UpdateMetrics() => state.Metrics.SetFollowers(leadership.Term, [.. followers.Members.Select(MetricsOf)]);
 
     /// <summary>
     /// Returns why a follower is not healthy, or null. Health checks, the verdict and the choice of a successor all use this.
@@ -128,22 +125,14 @@ internal sealed class FollowerMonitor(
     private bool HasEndedOnFollower(ServerBuild build) => followers.Members.Any(
         one => one.Report?.Build == build && one.State?.Release is { IsChecking: false } && IsResponding(one));
 
-    /// <summary>
-    /// Returns the time of the last contact with a follower. Quiescence counts as contact here, but never for the leader
-    /// lease.
-    /// </summary>
-    private TimeSpan? LastContactWith(FollowerActors follower) =>
-        leadership.Lease.LastContact(follower.Server.Id) is var contact && follower.QuiescentUntil > contact
-            ? follower.QuiescentUntil
-            : contact;
+    private TimeSpan? LastContactWith(FollowerActors follower) => leadership.Lease.LastContact(follower.Server.Id);
 
-    private TimeSpan? TimeSinceContactWith(FollowerActors follower) =>
-        follower.QuiescenceToken is null ? state.Now - LastContactWith(follower) : TimeSpan.Zero;
+    private TimeSpan? TimeSinceContactWith(FollowerActors follower) => state.Now - LastContactWith(follower);
 
     private FollowerSample MetricsOf(FollowerActors follower) => new(
         follower.Server.Id,
         Math.Max(0, state.Log.LastIndex - (follower.Progress?.MatchIndex ?? 0)),
-        follower.QuiescenceToken is null ? LastContactWith(follower) ?? _since : null);
+        LastContactWith(follower) ?? _since);
 
     private FollowerStatus StatusOf(FollowerActors follower) => new(
         follower.Server.Id,

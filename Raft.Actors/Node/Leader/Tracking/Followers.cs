@@ -17,9 +17,6 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
     /// <summary>The followers in the current configuration.</summary>
     public ImmutableArray<FollowerActors> Members { get; private set; } = [];
 
-    /// <summary>Whether a removed server has yet to learn of its removal.</summary>
-    public bool HasLeavingServers => _leaving.Count > 0;
-
     /// <summary>Whether the log or the commit index has changed since they were last published to the replicators.</summary>
     public bool HasUnpublishedChanges =>
         _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
@@ -269,15 +266,12 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
     /// <summary>Applies the configured heartbeat interval to all followers.</summary>
     public void SetHeartbeatInterval()
     {
+        var timing = new HeartbeatTiming(state.Settings.HeartbeatInterval, state.Settings.HeartbeatTimeout);
         foreach (var follower in Members.Concat(_leaving))
         {
-            SetHeartbeatInterval(follower, state.Settings.HeartbeatInterval);
+            effects.Tell(follower.Heartbeat, timing);
         }
     }
-
-    /// <summary>Sets the heartbeat interval of one follower.</summary>
-    public void SetHeartbeatInterval(FollowerActors follower, TimeSpan interval) =>
-        effects.Tell(follower.Heartbeat, new HeartbeatTiming(interval, state.Settings.HeartbeatTimeout));
 
     private void Announce(LeaderReport report)
     {

@@ -107,7 +107,7 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     private static FrameKind KindOf(object message) => message switch
     {
         // Small messages that decide who leads must not wait for entries or for a snapshot's chunks.
-        Heartbeat or HeartbeatResponse or Quiesce or CoalescedHeartbeat => FrameKind.Urgent,
+        Heartbeat or HeartbeatResponse => FrameKind.Urgent,
         RequestPreVote or PreVoteResponse or RequestVote or VoteResponse => FrameKind.Urgent,
         Applied or ResultNotRetained => FrameKind.CommandResult,
         _ => FrameKind.Ordinary,

@@ -17,9 +17,8 @@ public sealed class FollowerComponentTests
     public FollowerComponentTests()
     {
         State.Leader.Set(Server2);
-        var quiescence = new FollowerQuiescence(State, Effects, _fixture.Health);
         _appendHandler = new AppendEntriesHandler(State, Effects, _fixture.Machine, _fixture.Retained, _fixture.Snapshots);
-        _heartbeatHandler = new HeartbeatHandler(State, Effects, _fixture.Machine, _fixture.Health, quiescence, static () => 0);
+        _heartbeatHandler = new HeartbeatHandler(State, Effects, _fixture.Machine, _fixture.Health, static () => 0);
         var queries = new QueryDispatcher(State, Effects, _fixture.Machine.Shared.Queries);
         _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Health, queries, firstSequence: 100);
     }

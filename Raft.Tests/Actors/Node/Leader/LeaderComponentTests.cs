@@ -90,6 +90,26 @@ public sealed class LeaderComponentTests
     }
 
     [Fact]
+    public void Each_follower_keeps_one_heartbeat_actor_for_the_whole_term()
+    {
+        // The group is idle, and n3 stops responding.
+        for (var tick = 0; tick < 100; tick++)
+        {
+            _fixture.Now += State.Settings.HeartbeatInterval;
+            AcknowledgeHeartbeat(Server2);
+            _leader.OnTick();
+        }
+
+        AcknowledgeHeartbeat(Server3);
+        _leader.OnSettingsChanged();
+
+        Assert.Null(_leader.StepDownTerm);
+        Assert.Single(Effects.Started, static name => name.StartsWith("heartbeat-n2-", StringComparison.Ordinal));
+        Assert.Single(Effects.Started, static name => name.StartsWith("heartbeat-n3-", StringComparison.Ordinal));
+        Assert.Empty(Effects.Stopped);
+    }
+
+    [Fact]
     public void Read_is_confirmed_only_by_a_heartbeat_round_started_after_it()
     {
         _leader.TryHandle(new VerifyLeader());

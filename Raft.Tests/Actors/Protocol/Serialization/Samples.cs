@@ -150,8 +150,6 @@ internal static class Samples
         ("GetLeader", new GetLeader()),
         ("GetStatus", new GetStatus()),
         ("Shutdown", new Shutdown()),
-        ("Rest", new Quiesce(Header, 0x1122334455667788)),
-        ("Pulse", new CoalescedHeartbeat(Header, 12, [5, 7])),
         ("TimeoutNow", new TimeoutNow(Header)),
         ("TransferLeadership", new TransferLeadership(new ServerId("n2"))),
         ("TransferLeadership/any", new TransferLeadership()),
@@ -401,13 +399,6 @@ internal static class Samples
         }),
         ("HeartbeatResponse/not-serving",
             new HeartbeatResponse(Identified, 300) { CapabilitiesDigest = 0x1122_3344_5566_7788, NotServing = "why" }),
-        ("HeartbeatResponse/may-rest",
-            new HeartbeatResponse(Identified, 300)
-            {
-                CapabilitiesDigest = 7,
-                State = new StateReport(131, 0),
-                CanQuiesce = true,
-            }),
         ("HeartbeatResponse/low-disk",
             new HeartbeatResponse(Identified, 300)
             {
@@ -416,12 +407,6 @@ internal static class Samples
                 ReportRevision = 0,
                 LowDisk = new DiskSpace(300, 1 << 28),
             }),
-        ("RaftStatus/resting", new RaftStatus(
-            "bank", new ServerId("n2"), RaftRole.Follower, 300, default, new ServerId("n1"), null,
-            131, 131, 1, 131, 300, 131, Servers, 0, TimeSpan.Zero, [])
-        {
-            IsQuiescent = true,
-        }),
         ("WitnessState", new WitnessState(Bytes("slots")) { Exporter = new ServerId("n2"), Export = 7 }),
         ("StateWitnessed", new StateWitnessed(131, 3, new Configuration([new Server(new ServerId("n2"), "akka.tcp://r@b:1")]))),
         ("ReadWitness", new ReadWitness(131)),

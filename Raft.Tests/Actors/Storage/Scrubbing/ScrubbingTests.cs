@@ -93,24 +93,6 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Trait("Category", LongTest.Category)]
-    public async Task Quiescent_group_stays_quiescent_during_scrubbing()
-    {
-        await StartAsync(isOnDisk: false, "quiesce-after = 1s");
-        await AppendAsync(20);
-        for (var deadline = Task.Delay(Timeout); !await IsQuiescentAsync(); await NextPassAsync())
-        {
-            Assert.False(deadline.IsCompleted, "the group did not quiesce");
-        }
-
-        await NextPassAsync();
-
-        Assert.True(await IsQuiescentAsync());
-
-        async Task<bool> IsQuiescentAsync() => (await _raft.Ask<RaftStatus>(new GetStatus(), Timeout)).IsQuiescent;
-    }
-
-    [Fact]
     public void Scrub_budget_is_shared_and_does_not_accumulate_while_idle()
     {
         const long MiB = 1024 * 1024;

@@ -2,7 +2,7 @@ namespace Raft.Collections.Hosting;
 
 /// <summary>
 /// Warns when this server's replica of a group approaches its quota. It reads the usage that it publishes after each batch of
-/// commands, so it needs no quorum, cannot time out, and does not wake a quiescent group.
+/// commands, so it needs no quorum and cannot time out.
 /// </summary>
 internal static class QuotaHealth
 {

@@ -1,18 +1,16 @@
 using System.Diagnostics;
 using System.Globalization;
-using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Endurance;
 
 /// <summary>
-/// Runs many idle groups in three processes, and measures their startup time, resource usage, wake latency, and failover time
-/// after a process is killed.
+/// Runs idle groups in three processes, and measures their startup time, resource usage, and failover time after a process
+/// is killed.
 /// </summary>
-internal static class QuiescenceCommand
+internal static class IdleCommand
 {
     private const int Servers = 3;
-    private const int WokenPerServer = 30;
     private const double MiB = 1024 * 1024;
 
     /// <summary>
@@ -23,12 +21,12 @@ internal static class QuiescenceCommand
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions("quiescence", options, "seconds", "groups", "journal", "directory", "hocon");
-        foreach (var groups in line.Text("groups", "1,100,1000").Split(',').Select(Parse))
+        var line = new CommandOptions("idle", options, "seconds", "groups", "journal", "directory", "hocon");
+        foreach (var groups in line.Text("groups", "30").Split(',').Select(Parse))
         {
             var hocon = $"raft.storage.provider = {line.Text("journal", "files")}\nbenchmark.groups = {groups}\n";
-            using var processes = new NodeGroup(line.Directory("quiescence"), Servers, hocon + line.Text("hocon", string.Empty));
-            await MeasureAsync(processes, (int)groups, TimeSpan.FromSeconds(line.Number("seconds", 30)));
+            using var processes = new NodeGroup(line.Directory("idle"), Servers, hocon + line.Text("hocon", string.Empty));
+            await MeasureAsync(processes, groups, TimeSpan.FromSeconds(line.Number("seconds", 30)));
         }
 
         return 0;
@@ -44,19 +42,6 @@ internal static class QuiescenceCommand
             $"all have a leader {clock.Elapsed.TotalSeconds:0.0} s after the start: {string.Join('+', leaderCounts)}");
         await PrintResourceUsageAsync(processes, time);
 
-        var woken = new List<double>();
-        foreach (var node in processes.Running)
-        {
-            woken.AddRange(await NumbersAsync(node, $"wake {WokenPerServer}"));
-        }
-
-        if (woken.Count > 0)
-        {
-            Console.WriteLine(
-                $"the first command to {woken.Count} quiescent group(s): median {Comparison.Median(woken):0.0} ms, maximum "
-                + $"{woken.Max():0.0}");
-        }
-
         var victim = leaderCounts.Index().MaxBy(static server => server.Item);
         clock.Restart();
         processes.Kill(victim.Index);
@@ -66,12 +51,12 @@ internal static class QuiescenceCommand
         await PrintResourceUsageAsync(processes, time);
     }
 
-    private static async Task<double[]> AwaitLeadersAsync(NodeGroup processes, int groups, TimeSpan every)
+    private static async Task<int[]> AwaitLeadersAsync(NodeGroup processes, int groups, TimeSpan every)
     {
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(every))
         {
             var leaderCounts = await Task.WhenAll(
-                processes.Running.Select(static async node => (await NumbersAsync(node, "groups"))[0]));
+                processes.Running.Select(static async node => Parse(await node.AskAsync("led-groups", WaitTimeout))));
             if (leaderCounts.Sum() == groups)
             {
                 return leaderCounts;
@@ -89,16 +74,9 @@ internal static class QuiescenceCommand
         await Task.Delay(time);
         var shares = processes.Running.Zip(before, (node, earlier) => (node.ProcessorTime - earlier) / clock.Elapsed * 100);
         Console.WriteLine($"  {string.Join(", ", shares.Select(static share => $"{share:0.00}"))} % of a core");
-        foreach (var node in processes.Running)
-        {
-            // The heap is not measured: the pause of a forced garbage collection can wake every group.
-            var quiescent = (await NumbersAsync(node, "groups"))[1];
-            Console.WriteLine($"  {node.WorkingSet / MiB:0} MiB resident; {quiescent} groups quiescent");
-        }
+        Console.WriteLine(
+            $"  {string.Join(", ", processes.Running.Select(static node => $"{node.WorkingSet / MiB:0}"))} MiB resident");
     }
 
-    private static async Task<double[]> NumbersAsync(NodeProcess node, string request) =>
-        Array.ConvertAll((await node.AskAsync(request, WaitTimeout)).Split(' ', StringSplitOptions.RemoveEmptyEntries), Parse);
-
-    private static double Parse(string number) => double.Parse(number, CultureInfo.InvariantCulture);
+    private static int Parse(string number) => int.Parse(number, CultureInfo.InvariantCulture);
 }
