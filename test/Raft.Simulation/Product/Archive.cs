@@ -22,8 +22,8 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
     /// <summary>Reads the backup that a replay of one service's log archive has written, without judging it.</summary>
     public static async Task<Archive> ReadAsync(byte[] bytes, Service service, BackupManifest manifest)
     {
-        var archive = new Archive(bytes, [service]) { Index = manifest.Groups[0].Parts[0].Index };
-        var blocks = await new ArchiveReader(new MemoryStream(bytes)).BlocksOfAsync(manifest.Groups[0].Parts[0], default)
+        var archive = new Archive(bytes, [service]) { Index = manifest.Groups[0].Part.Index };
+        var blocks = await new ArchiveReader(new MemoryStream(bytes)).BlocksOfAsync(manifest.Groups[0].Part, default)
             .Select(static block => block.ToArray()).ToListAsync();
         service.Keys.ForEach(key => archive.Lists[key] = service.Read(key, blocks, archive));
         return archive;
@@ -46,7 +46,7 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
             var known = archive.Divergences.Count;
             var service = services.Single(service => service.Name == group.Name);
             await archive.ReadAsync(reader, service, group, start);
-            archive.Index = group.Parts[0].Index;
+            archive.Index = group.Part.Index;
             archive.IsConfirmed &= group.Unconfirmed is null;
             cluster.Coverage.Count(group.Unconfirmed is null ? "backup confirmed" : "backup unconfirmed", group.Name);
             cluster.Trace("backup", group.Unconfirmed ?? string.Empty);
@@ -67,7 +67,7 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
 
     private async Task ReadAsync(ArchiveReader reader, Service service, BackupGroup group, TimeSpan start)
     {
-        var part = group.Parts[0];
+        var part = group.Part;
         var blocks = await reader.BlocksOfAsync(part, default).Select(static block => block.ToArray()).ToListAsync();
         foreach (var key in service.Keys)
         {

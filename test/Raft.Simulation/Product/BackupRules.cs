@@ -44,7 +44,7 @@ internal sealed class BackupRules(Service service)
     /// <summary>Judges a group in a backup that claims to be confirmed, and that began at the given time.</summary>
     public void CheckConfirmed(BackupGroup group, TimeSpan start)
     {
-        var index = group.Parts[0].Index;
+        var index = group.Part.Index;
         var exports = _exports.FindAll(export => export.Index == index && export.OpenedAt >= start);
         if (!exports.Exists(static export => export.Witnessing.Configurations.Exists(export.IsConfirmedIn)))
         {

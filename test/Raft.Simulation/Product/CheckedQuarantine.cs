@@ -113,7 +113,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
         using var stream = new MemoryStream(archive);
         var manifest = await BackupClient.VerifyAsync(stream);
         stream.Position = 0;
-        var blocks = await new ArchiveReader(stream).BlocksOfAsync(manifest.Groups[0].Parts[0], default)
+        var blocks = await new ArchiveReader(stream).BlocksOfAsync(manifest.Groups[0].Part, default)
             .Select(static block => block.ToArray()).ToListAsync();
         Require(setAside is null || setAside.IsEncodedIn(blocks), "the quarantine lacks the state that was set aside");
     }

@@ -21,15 +21,15 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
         .ParseString("raft { client-only = on, persistence.page-bytes = 1KiB }")
         .WithFallback(EntitySettings.Reference).WithFallback(RaftSettings.DefaultConfig());
 
-    private readonly EntitySettings _settings = new(ClientOnly, name, 0);
+    private readonly EntitySettings _settings = new(ClientOnly, name);
     private readonly Dictionary<long, long> _offsets = [];
     private readonly List<long> _projected = [];
-    private EntityGroups _groups = null!;
+    private EntityClient _client = null!;
     private long _offset;
 
     public override bool IsDurable => true;
 
-    public override GroupBackup Backup => new EntityGroupBackup(System, Admin, _groups);
+    public override GroupBackup Backup => new EntityGroupBackup(System, Admin, _client);
 
     public override string? FindUnfinished() =>
         Peek(Group.Leader!, Keys[0]).SequenceEqual(_projected) ? null : "the projection is stalled";
@@ -46,7 +46,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
     protected override void StartClients()
     {
         AddKeys();
-        _groups = EntityGroups.Start(System, _settings, ClientSettings.Contacts);
+        _client = EntityClient.Start(System, _settings, ClientSettings.Contacts);
         Cluster.Spawn(async () =>
         {
             while (true)
@@ -60,9 +60,8 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
     protected override async Task<bool> CallAsync(int caller)
     {
         var key = Random.Pick<KeyHistory>([.. Keys]);
-        var client = _groups.For(key.Name);
         var start = Cluster.Now;
-        var page = await client.ReadAsync<HistoryPage>(HistoryOf(key));
+        var page = await _client.ReadAsync<HistoryPage>(HistoryOf(key));
         long[] list = [.. page.Events.Select(WriteOf)];
         key.Observe(list, start, "a recovery");
         foreach (var stored in page.Events)
@@ -78,7 +77,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
         {
             var data = new EventData(page.Highest + 1, 0, 1, string.Empty, string.Empty, BitConverter.GetBytes(write), []);
             var append = new AppendEvents([new EntityWrite(key.Name, $"writer-{write}", page.Highest, [data])]);
-            var appended = await client.ApplyAsync<EventsAppended>(append);
+            var appended = await _client.ApplyAsync<EventsAppended>(append);
             return appended.Results[0].Status == EntityWriteStatus.Stored ? [.. list, write] : null;
         });
         return true;
@@ -95,7 +94,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
     private async Task ProjectAsync(KeyHistory key)
     {
         var start = Cluster.Now;
-        var reader = new PageReader(_groups.For(key.Name), NoLogger.Instance, isLive: false);
+        var reader = new PageReader(_client, NoLogger.Instance, isLive: false);
         try
         {
             await foreach (var page in reader.EventsAsync(null, new Sequence(_offset)))

@@ -28,7 +28,7 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
         {
             var group = new CoordinationGroup(Connect(ClientSettings));
             _clients.Add(new CoordinationClient(
-                [group], new() { TimeToLive = TimeToLive }, Cluster.Time, () => $"owner-{Cluster.NextNumber()}"));
+                group, new() { TimeToLive = TimeToLive }, Cluster.Time, () => $"owner-{Cluster.NextNumber()}"));
         }
 
         var abandoning = new CoordinationGroup(Connect(ClientSettings));
