@@ -13,12 +13,6 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     /// <summary>The header of everything the leader sends to the follower in this term.</summary>
     public PeerHeader Header { get; private init; } = new(ProtocolVersion.Current, Group, Leader, Follower, Term);
 
-    /// <summary>
-    /// The rate limit, in bytes per second, for the entries that the follower was missing when the link was created; 0 for
-    /// unlimited.
-    /// </summary>
-    public long CatchUpBytesPerSecond { get; init; }
-
     /// <summary>The address of the follower's actor system; null if the peer is not reached through one.</summary>
     public string? Address { get; init; }
 

@@ -25,10 +25,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly Random _random;
     private readonly Progress _progress;
     private readonly LogReader _reader;
-    private readonly ByteRateLimiter _rateLimiter;
-
-    // Entries after this index are not rate-limited; otherwise a follower of a busy leader would never catch up.
-    private readonly long _rateLimitUpTo;
     private LogView _log;
     private long _commitIndex;
     private ImmutableArray<SkippedEntry> _skips;
@@ -54,8 +50,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _reader = new LogReader(settings, Context.Parent, Context.ActorOf);
         (_log, _commitIndex, _skips) = log;
         _progress = new Progress(nextIndex, settings.Replication.MaxMessagesInFlight);
-        _rateLimiter = new ByteRateLimiter(link.CatchUpBytesPerSecond);
-        _rateLimitUpTo = nextIndex;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -120,9 +114,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case Tick.BackoffEnds:
                 _isBackingOff = false;
                 _probeIsDue = true;
-                SendPending();
-                break;
-            case Tick.RateLimit:
                 SendPending();
                 break;
             case Tick.CommitIndexIsDue:
@@ -297,12 +288,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 return;
             }
 
-            if (_progress.NextIndex <= _rateLimitUpTo && _rateLimiter.GetDelay(Now) is { } pause)
-            {
-                Timers.StartSingleTimer(Tick.RateLimit, Tick.RateLimit, pause);
-                return;
-            }
-
             var entries = _reader.Slice(_log, _progress.NextIndex, _settings.MaxEntriesPerMessage, _settings.MaxBytesPerMessage);
             if (entries.IsEmpty && _progress.NextIndex <= _log.LastIndex && _progress.State != ProgressState.Probe)
             {
@@ -345,11 +330,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             ?? throw new InvalidOperationException(
                 $"entry {previous} is not in the log, which starts at index {_log.FirstIndex}");
         var sequence = _progress.RecordSent(previous + entries.Length, Now);
-        if (previous < _rateLimitUpTo)
-        {
-            _rateLimiter.Consume(entries.Sum(static entry => entry.Size), Now);
-        }
-
         if (_commitIndex >= _finishAt && previous + entries.Length >= _finishAt)
         {
             _finishSequence = Math.Min(_finishSequence, sequence);
@@ -438,7 +418,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         BackoffEnds,
         CommitIndexIsDue,
         Idle,
-        RateLimit,
     }
 
     /// <summary>

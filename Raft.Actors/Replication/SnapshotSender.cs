@@ -28,7 +28,6 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private readonly ReplicationSettings _settings;
     private readonly Random _random;
     private readonly TransferWindow _window;
-    private readonly ByteRateLimiter _rateLimiter;
     private readonly string _name;
 
     // The loaded chunk with its 1-based number, and the number of the chunk that is being loaded from the store.
@@ -53,7 +52,6 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         _settings = settings.Replication;
         _random = random;
         _name = settings.PersistenceId;
-        _rateLimiter = new ByteRateLimiter(link.CatchUpBytesPerSecond);
         _window = new TransferWindow(
             snapshot.Content.Bytes, settings.Replication.MaxBytesPerMessage, settings.Snapshots.MaxMessagesInFlight);
     }
@@ -98,7 +96,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             case Tick.ResponseDeadline:
                 OnResponseTimeout();
                 break;
-            case Tick.Load or Tick.RateLimit:
+            case Tick.Load:
                 SendPending();
                 break;
             default:
@@ -181,15 +179,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         while (_window.CanSend && TryGetBytes(out var bytes))
         {
-            if (_rateLimiter.GetDelay(Now) is { } pause)
-            {
-                Timers.StartSingleTimer(Tick.RateLimit, Tick.RateLimit, pause);
-                return;
-            }
-
-            var chunk = bytes[.._window.NextChunkLength(bytes.Length)];
-            _rateLimiter.Consume(chunk.Length, Now);
-            Send(chunk);
+            Send(bytes[.._window.NextChunkLength(bytes.Length)]);
         }
 
         if (_window.IsAllSent && !_window.IsWaiting && !Timers.IsTimerActive(Tick.ResponseDeadline))
@@ -329,6 +319,5 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         ResponseDeadline,
         Load,
-        RateLimit,
     }
 }

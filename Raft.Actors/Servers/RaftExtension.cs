@@ -115,7 +115,7 @@ public sealed class RaftExtension : IExtension
             Changes = changes,
             Metrics = environment.Metrics,
         };
-        ImmutableInterlocked.Update(ref _servers, servers => servers.Add(started));
+        Register(started);
         return supervisor;
 
         IStateMachine CreateStateMachine()
@@ -125,6 +125,9 @@ public sealed class RaftExtension : IExtension
             return machine;
         }
     }
+
+    /// <summary>Adds a server to <see cref="Servers"/>.</summary>
+    internal void Register(StartedServer server) => ImmutableInterlocked.Update(ref _servers, servers => servers.Add(server));
 
     /// <summary>Returns the metrics of this actor system's server of a group; null if it has none.</summary>
     internal ServerMetrics? MetricsOf(string group) => Servers.FindLast(server => server.Settings.Group == group)?.Metrics;

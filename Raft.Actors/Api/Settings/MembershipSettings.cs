@@ -14,12 +14,6 @@ public sealed record MembershipSettings
     internal TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The rate limit, in bytes per second, for sending a snapshot to a nonvoter and for sending a new nonvoter the entries that
-    /// predate it. New entries and the state of a durable state machine are not limited.
-    /// </summary>
-    internal long CatchUpBytesPerSecond { get; init; }
-
-    /// <summary>
     /// Whether the leader automatically recovers a voter that restarts with an empty disk (<c>replace-lost-journals</c>). The
     /// default is <see langword="true"/>.
     /// </summary>

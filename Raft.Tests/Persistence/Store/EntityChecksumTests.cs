@@ -56,7 +56,7 @@ public sealed class EntityChecksumTests
                     replica.Blocks();
                     break;
                 case "backup":
-                    using (var view = ((IBackupSource)replica.Log).TakeBackup(new byte[1], replica.Applied, default))
+                    using (var view = ((IBackupSource)replica.Log).TakeBackup())
                     {
                         _ = view.Blocks().Sum(static block => block.Length);
                     }

@@ -85,9 +85,7 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
                 LosesWritesInACrash = random.Chance(0.5),
             },
         };
-        RetiredDraws.Skip(random, draws: 4);
-        group = group with { CatchUpBytesPerSecond = random.Pick(200_000, 32_000_000) };
-        RetiredDraws.Skip(random);
+        RetiredDraws.Skip(random, draws: 6);
         group = group with
         {
             Snapshots = new SnapshotSettings

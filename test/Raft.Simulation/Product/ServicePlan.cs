@@ -17,8 +17,6 @@ internal sealed record ServicePlan(int Servers)
     /// <summary>The number of servers that are not initially members.</summary>
     public int Spare { get; init; }
 
-    public long CatchUpBytesPerSecond { get; init; }
-
     public NetworkFaults Network { get; init; } = new();
 
     public SnapshotSettings Snapshots { get; init; } = new() { Plugin = GroupPlan.SnapshotPlugin };

@@ -39,7 +39,6 @@ internal sealed class SimulatedProcess(SimulatedHosts hosts, SimulatedServer ser
             Group = hosts.Name,
             ServerId = Id,
             InitialConfiguration = hosts.InitialConfiguration.Contains(Id) ? hosts.InitialConfiguration : Configuration.Empty,
-            Membership = new() { CatchUpBytesPerSecond = hosts.Plan.CatchUpBytesPerSecond },
             Snapshots = hosts.Plan.Snapshots,
         };
         var reserve = settings.Admission.DiskReserve;

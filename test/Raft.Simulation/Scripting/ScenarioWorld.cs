@@ -88,10 +88,6 @@ internal sealed class ScenarioWorld
     private static RaftSettings WithInternalLimits(RaftSettings settings, Config raft) => settings with
     {
         RestartMaxBackoff = raft.GetTimeSpan("restart.max-backoff", settings.RestartMaxBackoff),
-        Membership = settings.Membership with
-        {
-            CatchUpBytesPerSecond = raft.GetByteSize("membership.catch-up-bytes-per-second", null) ?? 0,
-        },
         Replication = settings.Replication with
         {
             MaxBackoff = raft.GetTimeSpan("replication.max-backoff", settings.Replication.MaxBackoff),

@@ -42,7 +42,6 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
             Identity = state.Identity.ForPeer(server.Id, state.Configuration),
             Address = server.Address,
             ClaimsLease = state.Settings.Reads.Lease,
-            CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
         };
 
     /// <summary>Returns a follower's match index, or 0 if its journal is not the one recorded in the configuration.</summary>

@@ -191,12 +191,8 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
             "reserve", "raft.server-id = n1, raft.storage { provider = postgres, connection-string = none, directory = \".\" }");
         var health = new ServerHealth(system, "raft");
         var metrics = new ServerMetrics("raft", Id(1));
-        RaftExtension.Get(system).DynamicServers["raft.p1"] =
-            new StartedServer(system, SettingsOf(1, 1) with { Group = "raft.p1" }, ActorRefs.Nobody, static () => null)
-            {
-                PartitionOf = "raft",
-                Metrics = metrics,
-            };
+        var server = new StartedServer(system, SettingsOf(1, 1) with { Group = "raft" }, ActorRefs.Nobody, static () => null);
+        RaftExtension.Get(system).Register(server with { Metrics = metrics });
         Assert.Null(health.GetDiskSpace());
 
         metrics.Disk = new DiskSpace(0, long.MaxValue / 4);

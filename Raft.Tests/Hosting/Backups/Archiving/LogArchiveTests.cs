@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Hosting;
@@ -74,11 +75,19 @@ public sealed class LogArchiveTests
     {
         using var mayReport = new ManualResetEventSlim();
         await using var cluster = new ArchivingCluster { Settings = "backup.archive-interval = 2s" };
-        cluster.Groups = raft => raft.AddGroup(Diary, () => new LateReporter("b", mayReport), Notebook.Types);
         await cluster.Start().WaitUntilArchivedAsync();
         var segments = cluster.Objects("log").Length;
         await cluster.WriteAsync("a");
-        await cluster.Runtime.GetServer(Diary).Ask<Applied>(new Apply(new Note("b")));
+
+        // The state machine's thread delivers the response, and reports to the node only afterwards.
+        var acknowledged = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var slowClient = new WrappingRef(cluster.Runtime.ActorSystem.DeadLetters, "slow", response =>
+        {
+            acknowledged.SetResult(response);
+            return mayReport.Wait(Store.WaitTimeout);
+        });
+        cluster.Runtime.GetServer(Diary).Tell(new Apply(new Note("b")), slowClient);
+        Assert.IsType<Applied>(await acknowledged.Task);
 
         // The node learns of "b" only after the stop has archived "a".
         var stop = startsWithActorSystem
@@ -600,37 +609,5 @@ public sealed class LogArchiveTests
     {
         var refusal = await cluster.Runtime.GetServer(group).Ask<object>(request, Store.WaitTimeout);
         Assert.Contains("raftctl archive", Assert.IsType<Unavailable>(refusal).Message);
-    }
-
-    /// <summary>A notebook that pauses after its response to one note. The report to the node reads its property.</summary>
-    private sealed class LateReporter(string key, ManualResetEventSlim mayReport) : IStateMachine, IStagingStateMachine
-    {
-        private readonly Notebook _notebook = new();
-        private bool _hasAppliedKey;
-
-        public bool IsStaging
-        {
-            get
-            {
-                if (_hasAppliedKey)
-                {
-                    mayReport.Wait(Store.WaitTimeout);
-                }
-
-                return false;
-            }
-        }
-
-        public object? Apply(in Command command)
-        {
-            _hasAppliedKey |= ((Note)command.Value!).Key == key;
-            return _notebook.Apply(command);
-        }
-
-        public object? Query(object query) => _notebook.Query(query);
-
-        public IStateMachineSnapshot TakeSnapshot() => _notebook.TakeSnapshot();
-
-        public IStateMachineRestore BeginRestore() => _notebook.BeginRestore();
     }
 }
