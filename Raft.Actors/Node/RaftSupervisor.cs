@@ -179,7 +179,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case Heartbeat heartbeat when _repair is not null && !_isStopping:
                 if (_repair.OnHeartbeat(heartbeat, Now))
                 {
-                    _journal?.Tell(new QuarantineJournal(Settings.PersistenceId), Self);
+                    _journal?.Tell(new QuarantineJournal(), Self);
                 }
 
                 break;

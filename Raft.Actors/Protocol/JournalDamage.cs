@@ -21,7 +21,7 @@ internal static class JournalDamage
 /// Asks a journal that reported <see cref="JournalDamage"/> to move its files aside and begin empty. The response is
 /// <see cref="JournalQuarantined"/> or <see cref="JournalNotQuarantined"/>.
 /// </summary>
-internal sealed record QuarantineJournal(string PersistenceId);
+internal sealed record QuarantineJournal;
 
 internal sealed record JournalQuarantined(string Path);
 

@@ -151,7 +151,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             build = build with { Build = _replica.FixedBuild, Runtime = _replica.FixedBuild };
         }
 
-        var filter = (_state.Machine as ITypedSource)?.Machine as ICommandFilter;
+        var filter = _state.Machine as ITypedSource;
         Context.Parent.Tell(new StateMachineCreated(build, _state.Machine as IOperatorRule, filter, _state.Layer is not null)
         {
             ReplaysCommands = _state.Layer is null && _state.Machine is not IDurableStateMachine,

@@ -96,95 +96,83 @@ public sealed record RaftStatus(
     /// </summary>
     [Key(23)] public string? Slow { get; init; }
 
-    /// <summary>How long the server needs for its work.</summary>
-    [Key(24)] internal Pace Pace { get; init; }
-
     /// <summary>
     /// On a leader, describes a server whose wall clock is more than <c>raft.health.max-clock-skew</c> from the others'. Null if
     /// there is none, and on all other servers.
     /// </summary>
-    [Key(25)] public string? ClockProblem { get; init; }
+    [Key(24)] public string? ClockProblem { get; init; }
 
     /// <summary>Describes stored rows, timers or messages that this server's release cannot use; otherwise null.</summary>
-    [Key(26)] public string? ReleaseConflict { get; init; }
+    [Key(25)] public string? ReleaseConflict { get; init; }
 
     /// <summary>
     /// Whether <see cref="ReleaseConflict"/> keeps the server from becoming ready, which stops a rolling deploy. Otherwise it
     /// only degrades the server's health (docs/guide/releases.md).
     /// </summary>
-    [Key(27)] public bool IsReleaseRefused { get; init; }
+    [Key(26)] public bool IsReleaseRefused { get; init; }
 
     /// <summary>The data check, index builds and migrations of a typed state machine that are not finished.</summary>
-    [Key(28)] public ImmutableArray<DataProgress> DataProgress { get; init; } = [];
-
-    /// <summary>Whether the server's readiness waits for its data check.</summary>
-    [Key(29)] internal bool IsReleaseUnchecked { get; init; }
-
-    /// <summary>Whether the present data would not admit the release, even if earlier data has.</summary>
-    [Key(30)] internal bool IsReleaseUnproven { get; init; }
-
-    /// <summary>Whether the server has no state, and cannot compute one from its own snapshots and log.</summary>
-    [Key(31)] internal bool LacksState { get; init; }
+    [Key(27)] public ImmutableArray<DataProgress> DataProgress { get; init; } = [];
 
     /// <summary>
     /// Whether the state machine has been blocked on this server alone for <c>raft.health.max-blocked</c>, which fails the
     /// liveness check.
     /// </summary>
-    [Key(32)] public bool NeedsRestart { get; init; }
+    [Key(28)] public bool NeedsRestart { get; init; }
 
     /// <summary>The server's <c>raft.leader-priority</c>.</summary>
-    [Key(33)] public int LeaderPriority { get; init; }
+    [Key(29)] public int LeaderPriority { get; init; }
 
     /// <summary>On a follower, the other followers with a vote that it cannot reach. An election would need them.</summary>
-    [Key(34)] public ImmutableArray<ServerId> UnreachablePeers { get; init; } = [];
+    [Key(30)] public ImmutableArray<ServerId> UnreachablePeers { get; init; } = [];
 
     /// <summary>The time for which the state machine has been running its current query; null while it runs none.</summary>
-    [Key(35)] internal TimeSpan? QueryDuration { get; init; }
+    [Key(31)] internal TimeSpan? QueryDuration { get; init; }
 
     /// <summary>Whether the state machine is working through a queue of queries, each of which will get a response.</summary>
-    [Key(36)] internal bool HasQueryBacklog { get; init; }
+    [Key(32)] internal bool HasQueryBacklog { get; init; }
 
     /// <summary>How long the oldest query of the requester's process has been in that queue; null if it has none there.</summary>
-    [Key(37)] internal TimeSpan? OwnQueryWait { get; init; }
+    [Key(33)] internal TimeSpan? OwnQueryWait { get; init; }
 
     /// <summary>On a follower, the voters of which it will know within a heartbeat timeout whether it can reach them.</summary>
-    [Key(38)] internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
+    [Key(34)] internal ImmutableArray<ServerId> UnconfirmedPeers { get; init; } = [];
 
     /// <summary>The library version that the node runs; null if it does not report one.</summary>
-    [Key(39)] public string? Software { get; init; }
+    [Key(35)] public string? Software { get; init; }
 
     /// <summary>
     /// The entry at which the state machine keeps throwing, which leaves the node running without a state; null if there is
     /// none.
     /// </summary>
-    [Key(40)] public StateMachineFailure? Failure { get; init; }
+    [Key(36)] public StateMachineFailure? Failure { get; init; }
 
     /// <summary>On a leader, the latency of recent commands; null if there were none.</summary>
-    [Key(41)] internal CommandTimes? CommandTimes { get; init; }
+    [Key(37)] internal CommandTimes? CommandTimes { get; init; }
 
     /// <summary>
     /// Whether the server's disk is down to <c>raft.admission.disk-reserve</c>. Writes that need this server for their quorum
     /// then fail with <see cref="DiskFull"/>.
     /// </summary>
-    [Key(42)] public bool IsDiskFull { get; init; }
+    [Key(38)] public bool IsDiskFull { get; init; }
 
     /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
-    [Key(43)] public ServerBuild? Build { get; init; }
+    [Key(39)] public ServerBuild? Build { get; init; }
 
     /// <summary>The result of the last replica consistency check, and any known damage or divergence of the state.</summary>
-    [Key(44)] public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
+    [Key(40)] public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
 
     /// <summary>
     /// Whether the log has been at <c>raft.snapshots.max-log-bytes</c> for <c>raft.health.max-lag</c>, so that the server stores
     /// no more commands. <see cref="SnapshotProblem"/> has the cause.
     /// </summary>
-    [Key(45)] public bool IsLogFull { get; init; }
+    [Key(41)] public bool IsLogFull { get; init; }
 
     /// <summary>Describes a log that stays full, or that is half full while snapshots fail; otherwise null.</summary>
-    [Key(46)] public string? SnapshotProblem { get; init; }
+    [Key(42)] public string? SnapshotProblem { get; init; }
 
     /// <summary>How far the log archive is behind; null if the server's process archives no logs.</summary>
-    [Key(47)] public ArchiveStatus? Archive { get; init; }
+    [Key(43)] public ArchiveStatus? Archive { get; init; }
 }
 
 /// <summary>

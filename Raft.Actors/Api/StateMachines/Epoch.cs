@@ -29,10 +29,7 @@ public readonly record struct Epoch(EpochCause Cause, long Revision, long Timest
     private const long NumbersPerMillisecond = 1000;
     private const long BlindJump = 100_000_000_000;
 
-    /// <summary>The log index of the entry that started the epoch.</summary>
-    internal long Index { get; init; }
-
-    /// <summary>The term of that entry.</summary>
+    /// <summary>The term of the entry that started the epoch.</summary>
     internal long Term { get; init; }
 
     /// <summary>Whether the restored state is known to come from another group, which may still be running.</summary>

@@ -10,4 +10,11 @@ internal interface ITypedSource
     IStateMachine Machine { get; }
 
     ITimerQueue? Timers { get; }
+
+    /// <summary>
+    /// Returns the reason why a command must be kept out of the log, or null. The leader calls it on its own thread, so it must
+    /// not read the state, and must not throw.
+    /// </summary>
+    /// <param name="command">A <c>ReadOnlyMemory&lt;byte&gt;</c> if the command was sent as bytes, else the object.</param>
+    string? GetRejection(object command);
 }

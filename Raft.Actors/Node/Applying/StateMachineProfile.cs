@@ -14,7 +14,7 @@ internal sealed record StateMachineProfile(PayloadCodec Codec)
     public IOperatorRule? OperatorRule { get; init; }
 
     /// <summary>Refuses the commands that it has no handler for; null if it takes any.</summary>
-    public ICommandFilter? CommandFilter { get; init; }
+    public ITypedSource? CommandFilter { get; init; }
 
     /// <summary>Selects the commands that may use the disk reserve; null if it has no such rule.</summary>
     public IDiskReserveRule? DiskReserveRule { get; init; }

@@ -30,9 +30,6 @@ internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, Sta
     /// <summary>Whether the server is not ready because its release cannot use some of the data.</summary>
     public bool IsRefused => !IsAdmitted && Fitness?.Findings > 0;
 
-    /// <inheritdoc cref="RaftStatus.IsReleaseUnproven"/>
-    public bool IsUnproven => Fitness is { } own && (own.IsChecking || (own.Findings > _fewestFindings && !Result!.HasServed));
-
     /// <summary>Whether this server's release is admitted, and its data check has ended.</summary>
     public bool IsSettled => IsAdmitted && Fitness?.IsChecking != true;
 

@@ -122,7 +122,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             RetainedBytes = 0;
         }
 
-        var epoch = new Epoch(cause, 0, entry.Timestamp, _time) { Index = entry.Index, Term = entry.Term };
+        var epoch = new Epoch(cause, 0, entry.Timestamp, _time) { Term = entry.Term };
         var revision = epoch.ContinueAfter(entry.Index + RevisionOffset);
         RevisionOffset = revision - entry.Index;
         Head = TransactionId.OfEntry(entry.Index);

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.IO.Hashing;
 using Microsoft.Win32.SafeHandles;
 using Raft.Actors.Storage.Files;
 
@@ -18,7 +17,6 @@ internal sealed class Spool(string? directory) : IDisposable
     private const int BytesPerSync = 2 * 1024 * 1024;
 
     private readonly ArrayBufferWriter<byte> _head = new();
-    private readonly XxHash128 _hash = new();
     private SafeFileHandle? _tail;
     private long _syncedLength;
     private long _releasedLength;
@@ -29,9 +27,6 @@ internal sealed class Spool(string? directory) : IDisposable
 
     public long Length { get; private set; }
 
-    /// <summary>Returns the XXH128 hash of the bytes so far.</summary>
-    public string GetHash() => Convert.ToHexString(_hash.GetCurrentHash());
-
     public void Append(ReadOnlySpan<byte> bytes)
     {
         var inHead = directory is null ? bytes.Length : Math.Min(bytes.Length, HeadBytes - _head.WrittenCount);
@@ -41,7 +36,6 @@ internal sealed class Spool(string? directory) : IDisposable
             RandomAccess.Write(_tail ??= CreateFile(directory!), bytes[inHead..], Length + inHead - HeadBytes);
         }
 
-        _hash.Append(bytes);
         Length += bytes.Length;
     }
 
@@ -67,9 +61,6 @@ internal sealed class Spool(string? directory) : IDisposable
             _releasedLength = _syncedLength;
         }
     }
-
-    /// <summary>Fills the destination with the bytes from an offset. They must have been appended.</summary>
-    public void Read(long offset, Span<byte> destination) => Read(_head.WrittenSpan, offset, destination);
 
     /// <summary>Returns a view of the bytes so far, which stays readable after this instance is disposed.</summary>
     public IStateMachineSnapshot TakeSnapshot()

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -114,7 +113,9 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
         var ballast = client.GetDictionary<int, byte[]>(Ballast);
         for (var key = 0; key < 128; key++)
         {
-            await ballast.SetAsync(key, RandomNumberGenerator.GetBytes(256 * 1024));
+            var noise = new byte[256 * 1024];
+            new Random(key).NextBytes(noise);
+            await ballast.SetAsync(key, noise);
         }
 
         var load = Task.WhenAll(Enumerable.Range(0, 4).Select(writer => Task.Run(() => KeepWritingAsync(store, writer))));

@@ -122,7 +122,7 @@ public sealed class EffectLifecycleTests
         office.ChangeOldest(EffectAction.Remove);
         office.Group.Advance(seconds: 1);
         Assert.Null(office.Group.Status.ReleaseConflict);
-        Assert.False(office.Group.Status.IsReleaseUnchecked);
+        Assert.Empty(office.Group.Status.DataProgress);
     }
 
     [Fact]

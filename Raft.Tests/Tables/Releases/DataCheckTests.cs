@@ -191,17 +191,17 @@ public sealed class DataCheckTests
     }
 
     [Fact]
-    public void Admitted_release_is_unproven_while_only_it_has_a_finding()
+    public void Admitted_release_reports_a_later_finding_and_is_not_refused()
     {
         var group = Start(servers: 3);
         var first = FollowersOf(group)[0];
         Deploy(group, static () => new SplitRegistry(), first);
-        Assert.False(StatusOf(group, first).IsReleaseUnproven);
+        Assert.Null(StatusOf(group, first).ReleaseConflict);
 
         group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
         group.Advance(seconds: 1);
 
-        Assert.True(StatusOf(group, first) is { IsReleaseUnproven: true, IsReleaseRefused: false });
+        Assert.True(StatusOf(group, first) is { ReleaseConflict: not null, IsReleaseRefused: false });
     }
 
     [Fact]

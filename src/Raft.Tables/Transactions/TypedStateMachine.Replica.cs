@@ -13,8 +13,7 @@ namespace Raft;
 
 /// <summary>The side that the library calls: it applies transactions, runs queries, and offers its rows for evaluation.</summary>
 public abstract partial class TypedStateMachine
-    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, ICommandFilter, ITypedSource,
-    IContractSource
+    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, ITypedSource, IContractSource
 {
     private TableFeed? _feed;
     private (SchemaCatalog? Catalog, SchemaVerdict Verdict) _lastComparison;
@@ -123,7 +122,7 @@ public abstract partial class TypedStateMachine
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) => EffectFormat.IsCommand(command);
 
-    string? ICommandFilter.GetRejection(object command)
+    string? ITypedSource.GetRejection(object command)
     {
         var isKnown = command is ReadOnlyMemory<byte> bytes
             ? EffectFormat.IsCommand(bytes.Span)

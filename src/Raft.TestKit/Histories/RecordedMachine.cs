@@ -23,6 +23,8 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
 
     public ITimerQueue? Timers => ITimerQueue.Of(machine);
 
+    public string? GetRejection(object command) => (machine as ITypedSource)?.GetRejection(command);
+
     public object? Query(object query) => machine.Query(query);
 
     public IStateMachineSnapshot TakeSnapshot() => machine.TakeSnapshot();

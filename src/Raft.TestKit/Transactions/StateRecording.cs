@@ -130,7 +130,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
             case RowKind.Timer:
                 var timer = new PendingTimer(default, "recorded", Due: 0, IsWallClock: false, sample.ToPayload());
                 var command = machine.Handlers.DecodeTimerCommand(timer);
-                return ((ICommandFilter)machine).GetRejection(command);
+                return ((ITypedSource)machine).GetRejection(command);
             case RowKind.Outbox:
                 _messages.DecodeResult(sample.ToPayload());
                 return null;

@@ -25,7 +25,7 @@ internal sealed partial record Mutation
         ForVerdict("that a follower has lost the leader", "own.LeaderId == leader.ServerId && ", string.Empty),
         ForVerdict("one end of a link", " && Reaches(voter, candidate)", string.Empty),
         ForVerdict("unconfirmed links", ".Concat(status.UnconfirmedPeers)", string.Empty),
-        ForVerdict("that no server responds", "IsSilent || ", string.Empty),
+        ForVerdict("that no server responds", "return IsSilent;", "return false;"),
         ForProduct("verdict input: a follower does not report its links", "Node/NodeStatusReporter.cs",
             "UnreachablePeers = unreachable", "UnreachablePeers = []"),
     ];

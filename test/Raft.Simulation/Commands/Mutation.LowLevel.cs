@@ -29,6 +29,6 @@ internal sealed partial record Mutation
         ForDurableState("on disk: a restore begins with uncommitted commands", "StateMachine/Applying/EntryApplier.cs",
             "state.Commit();", ""),
         ForProduct("on disk: a restore completes in its trial", "Storage/Restore/StateReplacement.cs",
-            "isInPlace || _prepared is", "_prepared is") with { Needs = "durable,restore" },
+            "if (isInPlace)", "if (false)") with { Needs = "durable,restore" },
     ];
 }

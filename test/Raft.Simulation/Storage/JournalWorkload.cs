@@ -224,7 +224,7 @@ internal sealed class JournalWorkload(StorageServer server)
             server.Count("quarantine retried");
         }
 
-        var response = server.Send(server.Journal, new QuarantineJournal(StorageServer.PersistenceId)).Single();
+        var response = server.Send(server.Journal, new QuarantineJournal()).Single();
         if (response is JournalNotQuarantined { Reason: "it is readable again" })
         {
             server.Count("damaged journal readable again");

@@ -2,7 +2,7 @@ namespace Raft.Actors.StateMachine.Replica.Messages;
 
 /// <summary>From the state machine's actor to the node: the state machine was created.</summary>
 internal sealed record StateMachineCreated(
-    ServerBuild Build, IOperatorRule? OperatorRule = null, ICommandFilter? CommandFilter = null, bool HasTransactions = false)
+    ServerBuild Build, IOperatorRule? OperatorRule = null, ITypedSource? CommandFilter = null, bool HasTransactions = false)
 {
     /// <summary>Whether the state is in memory, and a restart rebuilds it by running the logged commands again.</summary>
     public bool ReplaysCommands { get; init; }

@@ -109,12 +109,12 @@ public sealed class HostileBytesTests
         });
 
     [Theory]
-    [InlineData("j.e", "08FFFFFFFFFFFFFFFF7F01")]
-    [InlineData("j.e", "08FFFFFFFF0701")]
-    [InlineData("r.s", "0ADD7FFFFFFFA167")]
-    [InlineData("f.ir", "0A91DB7FFFFFFF")]
-    [InlineData("p.ae", "1001670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
-        + "0000000000FFFFFFFF0701")]
+    [InlineData("j.e", "09FFFFFFFFFFFFFFFF7F01")]
+    [InlineData("j.e", "09FFFFFFFF0701")]
+    [InlineData("r.s", "0BDD7FFFFFFFA167")]
+    [InlineData("f.ir", "0B91DB7FFFFFFF")]
+    [InlineData("p.ae", "1101670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+        + "00000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {
         var bytes = Convert.FromHexString(hex);

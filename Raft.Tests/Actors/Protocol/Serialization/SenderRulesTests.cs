@@ -12,7 +12,7 @@ public sealed class SenderRulesTests
     private static readonly Dictionary<AllowedSender, string> Expected = new()
     {
         [AllowedSender.ServerInHeader] =
-            "p.pv p.pvr p.v p.vr p.ae p.aer p.rf p.rp p.rpr p.bg p.hb p.hbr p.r p.p p.tn p.fw p.is p.isr p.sw p.sp p.ri p.rir",
+            "p.pv p.pvr p.v p.vr p.ae p.aer p.rf p.rp p.rpr p.bg p.hb p.hbr p.tn p.fw p.is p.isr p.sw p.sp p.ri p.rir",
         [AllowedSender.ServerInFirstField] = "q.pb r.pb r.ds",
         [AllowedSender.Anyone] =
             "q.a q.b q.v q.r q.l q.s q.x q.sr q.sk q.sc q.c q.cr q.t q.bs q.av q.an q.dv q.rm q.ts q.ds q.rs q.rb q.rp q.rc "

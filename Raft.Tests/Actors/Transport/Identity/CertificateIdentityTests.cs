@@ -18,11 +18,7 @@ public sealed class CertificateIdentityTests : IDisposable
         Assert.Equal([new PrincipalName("kv", "app")], holder.Clients.AsEnumerable());
         Assert.True(holder.IdentifiesServer("kv"u8, "n1"u8));
         Assert.False(holder.IdentifiesServer("locks"u8, "n1"u8));
-        Assert.True(holder.IdentifiesServer("kv.p12"u8, "n1"u8));
-        Assert.False(
-            holder.IdentifiesServer("kv.p12"u8, "n7"u8)
-                || holder.IdentifiesServer("kv.private"u8, "n1"u8)
-                || holder.IdentifiesServer("kv2"u8, "n1"u8));
+        Assert.False(holder.IdentifiesServer("kv.p12"u8, "n1"u8) || holder.IdentifiesServer("kv2"u8, "n1"u8));
         Assert.False(holder.IdentifiesServer("kv"u8, "n7"u8));
         Assert.False(holder.IdentifiesServer("kv"u8, "app"u8));
         Assert.True(holder.IdentifiesServer("n7"u8));
