@@ -2,7 +2,7 @@
 # HTTP is published on ports 8080, 8081 and 8082, on loopback only, because it has no authentication.
 #   docker-compose up --build
 #   curl -X PUT --data-binary hello http://127.0.0.1:8080/kv/greeting
-#   docker-compose exec n1 dotnet Raft.Host.dll backup list
+#   docker-compose exec n1 dotnet Raft.Host.dll archive list
 # Start two more servers, which join the group:
 #   docker-compose --profile more up
 # The servers authenticate one another with certificates, which the `certificates` service creates on first start.
@@ -37,7 +37,7 @@ x-environment: &environment
   Raft__Listen: 0.0.0.0:4053
   Host__HttpUrl: http://*:8080
   Raft__Storage__Directory: /data
-  # Backups and the log archive go to a volume that all servers share. deploy/compose/minio.yml uses a bucket instead.
+  # The log archive goes to a volume that all servers share. deploy/compose/minio.yml uses a bucket instead.
   Raft__Backup__Url: /backups
   Raft__Tls__Authority: /certificates/authority.pem
   # HTTP also listens on all of the container's interfaces, without TLS or authentication. It is published on loopback only.

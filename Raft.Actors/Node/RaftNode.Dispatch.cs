@@ -103,7 +103,7 @@ internal sealed partial class RaftNode
                 _followerReads.OnRequestLost();
                 break;
             case ReadAppliedEntries read:
-                _archive.OnRead(read, _leader?.UnconfirmedFor ?? TimeSpan.Zero);
+                _archive.OnRead(read, _leader?.UnconfirmedFor ?? TimeSpan.Zero, _leader?.ClockOffset);
                 break;
             case RecoveryDiscovered discovered:
                 OnRecoveryDiscovered(discovered);

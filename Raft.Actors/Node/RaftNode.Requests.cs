@@ -34,6 +34,10 @@ internal sealed partial class RaftNode
             case EraseDeleted erase:
                 _erasure.OnRequest(erase);
                 break;
+            case WakeArchiver wake when _leader is not null:
+                _archive.OnWake(wake);
+                _effects.Reply(Status());
+                break;
             case CheckRestore check:
                 _restores.OnCheck(check, _environment.MeasureDisk?.Invoke());
                 break;

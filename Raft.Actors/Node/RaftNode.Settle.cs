@@ -104,6 +104,7 @@ internal sealed partial class RaftNode
     private void CompactAndSnapshot()
     {
         var followers = _leader?.Followers.Members ?? [];
+        _archive.WakeIfDue(_retainedSnapshots.NewestIndex);
         _compaction.CompactIfDue(followers, _archive.RetainAfter);
         _eviction.EvictIfDue(followers, _leader is null ? null : _archive.RetainAfter);
         _snapshotCleaner.SweepIfDue(followers);

@@ -125,7 +125,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _snapshotCleaner = new SnapshotCleaner(state, effects, _retainedSnapshots, _snapshots);
         _storageRepair = new StorageRepair(state, effects, _machine, _retainedSnapshots, _snapshots, _compaction);
         _erasure = new Erasure(
-            state, effects, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, environment.Files,
+            state, effects, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, _archive, environment.Files,
             () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId));
         var disk = new DiskMonitor(state, effects, _machine, _snapshots, environment.UsesDatabase);
         _bootstrapper = new GroupBootstrapper(state, effects);

@@ -9,7 +9,10 @@ internal sealed record EraseDeleted(long Index) : IRaftRequest;
 
 /// <summary>The response to <see cref="EraseDeleted"/>.</summary>
 /// <param name="Pending">What the server is waiting for; null if it is done.</param>
-internal sealed record ErasureProgress(string? Pending) : IRaftReply;
+internal sealed record ErasureProgress(string? Pending) : IRaftReply
+{
+    public const string AwaitsArchive = "it is waiting until the log archive has the entries that it will delete; see its status";
+}
 
 /// <summary>
 /// Makes all replicas drop the results that sessions retain from entries up to a log index. Those commands are still

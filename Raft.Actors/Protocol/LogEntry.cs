@@ -88,6 +88,17 @@ internal sealed record LogEntry(
     /// <summary>The client session that the command belongs to or that the entry manages; otherwise null.</summary>
     public CommandSession? Session { get; init; }
 
+    /// <summary>
+    /// The real time of the append minus the <see cref="Timestamp"/>, in milliseconds; null if the voters' clocks did not tell.
+    /// Timestamps never go back, so one leader whose clock is fast shifts all later ones.
+    /// </summary>
+    public long? ClockOffset { get; init; }
+
+    /// <summary>
+    /// The time of the append by the majority's clocks, in milliseconds since the Unix epoch; null if it is unknown.
+    /// </summary>
+    public long? RealTime => Timestamp + ClockOffset;
+
     /// <summary>The trace context of the request that created the entry. It exists only in the leader's memory.</summary>
     internal string? TraceParent { get; init; }
 

@@ -44,7 +44,7 @@ internal readonly record struct RequestRules(
         TransferLeadership => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Untracked),
 
         GetLeader or GetStatus or ReadChanges => new(ServedBy.AnyServer, RequestEffect.None),
-        GetConfiguration or CheckRestore or PrepareRestore => new(ServedBy.AddressedServer, RequestEffect.None),
+        GetConfiguration or CheckRestore or PrepareRestore or WakeArchiver => new(ServedBy.AddressedServer, RequestEffect.None),
 
         OpenExport open => new(ServedBy.AddressedServer, RequestEffect.None, Bytes: open.Selection.Length),
         ReadExport or ReadWitness or EraseDeleted or CancelRead => new(ServedBy.AddressedServer, RequestEffect.None),

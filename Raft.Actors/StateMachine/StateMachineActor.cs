@@ -538,16 +538,18 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         if (_state.Disk is not null)
         {
             _state.Commit();
-            Context.Parent.Tell(new ViewTaken(take.Number, _state.Reported.Index, _state.Reported.Term, [], null, View: null));
+            var checkpoint = new ViewTaken(take.Number, _state.Reported.Index, _state.Reported.Term, [], null, View: null);
+            Context.Parent.Tell(checkpoint with { Timestamp = _state.Sessions.Timestamp });
             return;
         }
 
         try
         {
             var view = _state.TakeView();
-            Context.Parent.Tell(new ViewTaken(
+            var taken = new ViewTaken(
                 take.Number, _state.LastApplied, _state.LastAppliedTerm, SessionBlocks.Write(_state.Sessions),
-                _state.Replacement.Write(), view));
+                _state.Replacement.Write(), view);
+            Context.Parent.Tell(taken with { Timestamp = _state.Sessions.Timestamp });
         }
         catch (Exception exception)
         {

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -26,14 +25,14 @@ public sealed class BackupCommandTests : IDisposable
     private readonly Dictionary<string, string> _environment = [];
 
     [Fact]
-    public Task Scheduled_backup_in_a_folder_is_listed_verified_and_restored() =>
+    public Task Backup_in_a_folder_is_written_verified_and_restored() =>
         RunDrillAsync(Directory.CreateDirectory(_directory["backups"]).FullName);
 
     [BucketTheory]
     [InlineData("minio")]
     [InlineData("azurite")]
     [Trait("Category", ProcessGroup.Category)]
-    public async Task Scheduled_backup_in_a_bucket_is_listed_verified_and_restored(string kind)
+    public async Task Backup_in_a_bucket_is_written_verified_and_restored(string kind)
     {
         using var server = BucketServer.Of(kind);
         var url = server.UrlOf($"{await server.CreateBucketAsync()}/shop");
@@ -41,14 +40,15 @@ public sealed class BackupCommandTests : IDisposable
         await RunDrillAsync(url);
 
         // The credentials belong to a process, so these need one of their own.
-        var start = new System.Diagnostics.ProcessStartInfo(
-            "dotnet", [Path.Combine(Documentation.RepositoryFiles.OutputOf("Raft.Tool"), "raftctl.dll"), "backup", "list", url])
+        var tool = Path.Combine(Documentation.RepositoryFiles.OutputOf("Raft.Tool"), "raftctl.dll");
+        var manual = StoreUrl.Parse("url", url).Append("manual.raftbackup").ToString();
+        var start = new System.Diagnostics.ProcessStartInfo("dotnet", [tool, "backup", "verify", manual])
         {
             RedirectStandardError = true,
             Environment = { ["AWS_SECRET_ACCESS_KEY"] = "d3Jvbmc=", ["AZURE_STORAGE_KEY"] = "d3Jvbmc=" },
         };
         using var denied = Spawner.Start(start);
-        Assert.Matches("^failed to list .*: access is denied .*\n$", await denied.StandardError.ReadToEndAsync());
+        Assert.Matches("^.*failed to .*: access is denied .*\n$", await denied.StandardError.ReadToEndAsync());
     }
 
     [Fact]
@@ -97,6 +97,22 @@ public sealed class BackupCommandTests : IDisposable
 
     private static async Task<string?> ReadNoteAsync(WebApplication app) => (await NotesOf(app).GetAsync("note"))?.Value;
 
+    /// <summary>Returns the key of any base below a folder; null if there is none.</summary>
+    private static async Task<string?> FindBaseAsync(IObjectStore store, string folder)
+    {
+        foreach (var listed in await store.ListAsync(folder, default))
+        {
+            var key = $"{folder}/{listed.Name}";
+            var found = listed.IsFolder ? await FindBaseAsync(store, key) : key;
+            if (found is not null && found.EndsWith(".base", StringComparison.Ordinal))
+            {
+                return found;
+            }
+        }
+
+        return null;
+    }
+
     private async Task RunDrillAsync(string location)
     {
         var url = StoreUrl.Parse("url", location);
@@ -105,19 +121,12 @@ public sealed class BackupCommandTests : IDisposable
         _environment[KeyVariable] = OldKey;
         await using var app = await StartAsync();
         await NotesOf(app).SetAsync("note", "good");
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (await ListAsync() is [])
-        {
-            await Task.Delay(100, deadline.Token);
-        }
-
-        var scheduled = Assert.Single(await ListAsync());
+        var archived = await Poll.ReadUntilAsync(() => FindBaseAsync(store, "archive"), static key => key is not null);
         var manual = UrlOf("manual.raftbackup");
         Assert.Contains("verified; encrypted", await RunAsync("backup", "create", manual));
         await RefuseAsync("already exists", "backup", "create", manual);
-        Assert.Equal([scheduled, manual], await ListAsync());
-        await RunAsync("backup", "verify", scheduled);
-        await RefuseAsync("has no rows", "table", "export", "--backup", scheduled);
+        await RunAsync("backup", "verify", UrlOf(archived!));
+        await RefuseAsync("has no rows", "table", "export", "--backup", UrlOf(archived!));
         Assert.DoesNotContain(OldKey, await RunAsync("debug", "settings"));
 
         await NotesOf(app).SetAsync("note", "bad");
@@ -150,12 +159,6 @@ public sealed class BackupCommandTests : IDisposable
             await RefuseAsync(reason, "backup", "restore", UrlOf(key), "--yes");
             await RefuseAsync(reason, "table", "export", "--backup", UrlOf(key));
         }
-    }
-
-    private async Task<string[]> ListAsync()
-    {
-        var listing = JsonNode.Parse(await RunAsync("backup", "list", "--json"))!;
-        return [.. listing["backups"]!.AsArray().Select(static one => (string)one!["url"]!)];
     }
 
     private async Task<byte[]> DownloadAsync()

@@ -28,7 +28,7 @@ public sealed class DeclaredSettingsTests
     {
         [typeof(RaftSettings)] = RaftSettings.Create,
         [typeof(RaftStorageSettings)] = RaftStorageSettings.Create,
-        [typeof(BackupSettings)] = static config => BackupSettings.Read(config, ["default"])!,
+        [typeof(BackupSettings)] = BackupSettings.ReadValues,
         [typeof(EntitySettings)] = static config => new EntitySettings(config, "entities"),
         [typeof(HostSettings)] = HostSettings.Create,
     };

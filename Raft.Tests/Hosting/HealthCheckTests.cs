@@ -48,8 +48,7 @@ public sealed class HealthCheckTests
 
         Assert.Equal(
             [
-                ("archive", HealthStatus.Healthy),
-                ("backup", HealthStatus.Healthy), ("disk", HealthStatus.Degraded), ("handlers", HealthStatus.Healthy),
+                ("archive", HealthStatus.Healthy), ("disk", HealthStatus.Degraded), ("handlers", HealthStatus.Healthy),
                 ("integrity", HealthStatus.Healthy),
                 ("live", HealthStatus.Healthy), ("members", HealthStatus.Degraded), ("outbox", HealthStatus.Healthy),
                 ("quota", HealthStatus.Healthy), ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy),

@@ -35,7 +35,7 @@ public sealed class SettingFormsTests
                 + "node-mailbox.max-requests state-machine-dispatcher.dedicated-threads.count "
                 + "state-machine-dispatcher.throughput",
             "Boolean: backup.allow-unencrypted client-only inbound-filter.application-messages inbound-filter.enabled "
-                + "ready-before-bootstrap remoting.separate-connections tls.clients-in-cluster tls.insecure",
+                + "ready-before-bootstrap remoting.separate-connections rescue tls.clients-in-cluster tls.insecure",
             "Choice: remoting.transport tls.clients tls.default-role tls.identities",
             "Choices: object-formats",
             "List: inbound-filter.serializers types",

@@ -1,8 +1,8 @@
-# Sends the backups and the log archive of docker-compose.yml to a bucket of MinIO, encrypted, instead of a shared volume.
+# Sends the log archive of docker-compose.yml to a bucket of MinIO, encrypted, instead of a shared volume.
 # Create a key once, and keep it: without it, nothing can be restored.
 #   export RAFT_BACKUP_KEY=$(openssl rand -hex 32)
 #   docker-compose -f docker-compose.yml -f deploy/compose/minio.yml up --build
-#   docker-compose exec n1 dotnet Raft.Host.dll backup list
+#   docker-compose exec n1 dotnet Raft.Host.dll archive list
 # This shows the settings. A real bucket belongs on other machines, with credentials of its own.
 version: "3.8"
 

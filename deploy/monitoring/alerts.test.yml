@@ -89,22 +89,6 @@ tests:
           - { labels: '{alertname="RaftReplicaRepaired"}', value: 1 }
           - { labels: '{alertname="RaftCertificateEnds"}', value: 1 }
 
-  - name: Backups are recent on one server, too old on all, or were never written.
-    interval: 1m
-    input_series:
-      - { series: 'raft_backup_interval_seconds{job="recent", instance="n1"}', values: '3600x60' }
-      - { series: 'raft_backup_age_seconds{job="recent", instance="n1"}', values: '9000x60' }
-      - { series: 'raft_backup_age_seconds{job="recent", instance="n2"}', values: '100x60' }
-      - { series: 'raft_backup_interval_seconds{job="old", instance="n1"}', values: '3600x60' }
-      - { series: 'raft_backup_age_seconds{job="old", instance="n1"}', values: '9000x60' }
-      - { series: 'raft_backup_interval_seconds{job="never", instance="n1"}', values: '3600x60' }
-    promql_expr_test:
-      - eval_time: 40m
-        expr: count by (alertname, job) (ALERTS{alertstate="firing"})
-        exp_samples:
-          - { labels: '{alertname="RaftBackupOverdue", job="old"}', value: 1 }
-          - { labels: '{alertname="RaftBackupOverdue", job="never"}', value: 1 }
-
   - name: One group's archive is behind, and another's only as a disconnected server sees it.
     interval: 1m
     input_series:

@@ -168,17 +168,6 @@ groups:
           summary: The certificate of {{ $labels.instance }} expires in less than 14 days, after which peers will reject it.
           description: Renew it and replace the certificate file (docs/operations/security.md, Certificates).
 
-      - alert: RaftBackupOverdue
-        expr: >-
-          max by (cluster, namespace, job) (raft_backup_interval_seconds)
-          unless min by (cluster, namespace, job) (raft_backup_age_seconds)
-          < 2 * max by (cluster, namespace, job) (raft_backup_interval_seconds)
-        for: 30m
-        labels: { severity: critical }
-        annotations:
-          summary: No server of {{ $labels.job }} has a backup that is newer than two backup intervals.
-          description: See the backup health check and the log of the first group's leader (docs/operations/backup.md).
-
       # A server that is cut off from the leader cannot know that the archive has advanced, so the lowest lag counts.
       - alert: RaftArchiveBehind
         expr: min by (cluster, namespace, job, group) (raft_archive_lag_seconds) > 60

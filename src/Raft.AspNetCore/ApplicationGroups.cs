@@ -82,7 +82,7 @@ internal sealed class ApplicationGroups
     /// </summary>
     public static StartedServer[] ServersOf(IServiceProvider services) =>
     [
-        .. new[] { RuntimeOf(services)?.ActorSystem, services.GetService<ActorSystem>() }.OfType<ActorSystem>().Distinct()
+        .. new[] { RuntimeOf(services)?.ActorSystem, ApplicationSystemOf(services) }.OfType<ActorSystem>().Distinct()
             .Where(static system => system.HasExtension<RaftExtension>())
             .SelectMany(static system => RaftExtension.Get(system).Servers)
             .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group),
@@ -190,6 +190,10 @@ internal sealed class ApplicationGroups
         await probe.RespondAsync(context, runtime, named, await _access.IsAuthorizedAsync(context, Role.Read));
         return true;
     }
+
+    // Resolving the actor system would create it.
+    private static ActorSystem? ApplicationSystemOf(IServiceProvider services) =>
+        RuntimeOf(services) is { IsRescue: true } ? null : services.GetService<ActorSystem>();
 
     private static RequestRefusedException Starting() =>
         new(StatusCodes.Status503ServiceUnavailable, "the application is starting; try again");

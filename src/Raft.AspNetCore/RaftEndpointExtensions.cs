@@ -59,7 +59,7 @@ public static class RaftEndpointExtensions
         var access = new PolicyAuthorizer(
             routes.ServiceProvider, (Role.Read, read), (Role.Write, write), (Role.Operate, operate));
         var groups = new ApplicationGroups(routes.ServiceProvider, access);
-        var all = routes.MapGroup(prefix).WithMetadata(AllowAllPolicy).ExcludeFromDescription();
+        var all = routes.MapGroup(prefix).WithMetadata(AllowAllPolicy, RescuePolicy.Exemption).ExcludeFromDescription();
         foreach (var groupRoutes in new[] { all, all.MapGroup($"{RequestTarget.GroupPrefix}{{{ApplicationGroups.Parameter}}}") })
         {
             GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);

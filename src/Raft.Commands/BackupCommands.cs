@@ -64,7 +64,7 @@ internal static class BackupCommands
             await using var stored = await BackupFiles.OpenSeekableAsync(file, parsed);
             return await RestoreAsync(options, parsed, file, stored, codec, restoring);
         });
-        return new CliCommand("backup", "Back up and restore the cluster") { create, List(options), verify, restore };
+        return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore };
     }
 
     /// <summary>Verifies a backup, restores it through a server, prints the outcome and returns the exit code.</summary>
@@ -112,39 +112,6 @@ internal static class BackupCommands
             new("erase", "Remove deleted data, and the quarantines, from the files of all servers") { groups },
             parsed => (HttpMethod.Post, "/erase" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
             EraseTimeout);
-    }
-
-    private static CliCommand List(ServerOptions options)
-    {
-        var location = new Argument<string?>("location")
-        {
-            Description = "A folder, s3://bucket/prefix or azblob://container/prefix?account=name. Default: Raft__Backup__Url",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
-        var list = new CliCommand("list", "List the backups in a folder or a bucket, without reading them") { location };
-        return options.Backups.AddTo(list).WithAction(async parsed =>
-        {
-            var url = options.Backups.StoreOf(parsed.GetValue(location));
-            if (url.IsLocal && !Directory.Exists(url.Path))
-            {
-                throw new IOException($"{url} is not a folder that exists");
-            }
-
-            using var store = url.Open();
-            var backups = (await store.ListAsync(string.Empty, CancellationToken.None))
-                .Where(static one => !one.IsFolder && one.Name.EndsWith(ArchiveFormat.Extension, StringComparison.Ordinal))
-                .Select(one => new { Url = url.Append(one.Name).ToString(), one.Bytes })
-                .ToList();
-            if (parsed.GetValue(options.AsJson))
-            {
-                await parsed.Output().WriteLineAsync(JsonSerializer.Serialize(new { backups }, JsonSerializerOptions.Web));
-                return ExitCode.Success;
-            }
-
-            var lines = backups.Select(static one => $"{one.Url}  {one.Bytes} bytes").DefaultIfEmpty($"{url} has no backups");
-            await parsed.Output().WriteLineAsync(string.Join(Environment.NewLine, lines));
-            return ExitCode.Success;
-        });
     }
 
     public static string Query(string[] groups, params (string Name, string? Value)[] parameters) => "?" + string.Join(

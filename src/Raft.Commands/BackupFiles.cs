@@ -11,7 +11,6 @@ namespace Raft.Commands;
 /// </summary>
 internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environment)
 {
-    private const string UrlVariable = "Raft__Backup__Url";
     private const string KeyVariable = "Raft__Backup__EncryptionKey";
     private const string KeyFileVariable = "Raft__Backup__EncryptionKeyFile";
     private const string UnencryptedVariable = "Raft__Backup__AllowUnencrypted";
@@ -46,15 +45,6 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
         var isAllowed = Variable(UnencryptedVariable)?.ToUpperInvariant() is "TRUE" or "ON";
         return new ObjectCodec(keys, isAllowed || parsed.GetValue(_allowsUnencrypted));
     }
-
-    /// <summary>Returns the store that an argument names, or else that of the environment.</summary>
-    public StoreUrl StoreOf(string? argument) => (argument, Variable(UrlVariable)) switch
-    {
-        ({ Length: > 0 }, _) => StoreUrl.Parse("the location", argument),
-        (null, { Length: > 0 } url) when !url.Equals("none", StringComparison.OrdinalIgnoreCase) =>
-            StoreUrl.Parse(UrlVariable, url),
-        _ => throw new UsageException($"name a folder or a URL, or set {UrlVariable}"),
-    };
 
     /// <summary>Opens a backup as it is stored, to read it once.</summary>
     public static async Task<T> ReadAsync<T>(string location, Func<Stream, long?, Task<T>> read)
@@ -155,10 +145,10 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
 
     private static (StoreUrl Store, string Key) SplitObject(StoreUrl url) => url.Path.Length > 0
         ? url.Split()
-        : throw new IOException("this names a bucket, not a backup in it; 'raftctl backup list' prints their URLs");
+        : throw new IOException("this names a bucket, not a backup in it; 'raftctl archive list' prints the newest bases");
 
     private static FileStream OpenFile(string path) => Directory.Exists(path)
-        ? throw new IOException("this names a folder, not a backup in it; 'raftctl backup list' prints their paths")
+        ? throw new IOException("this names a folder, not a backup in it; 'raftctl archive list' prints the newest bases")
         : new(path, FileMode.Open, FileAccess.Read, FileShare.Read, BufferBytes, FileOptions.SequentialScan);
 
     // .NET's configuration ignores the case of a variable's name, so a server with RAFT__BACKUP__ENCRYPTIONKEY has a key.

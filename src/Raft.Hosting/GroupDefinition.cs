@@ -52,6 +52,16 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
         {
             var isArchived = ProcessArchive.WhyNotArchived(runtime, runtime.Builder.FindGroup(name)!) is null;
             var settings = RaftSettings.Create(runtime.Config, name) with { IsLogArchived = isArchived };
+            if (runtime.IsRescue)
+            {
+                // The services that timers and messages rely on do not run, and the operator may yet restore another moment.
+                settings = settings with
+                {
+                    Timers = settings.Timers with { Paused = true },
+                    Outbox = settings.Outbox with { Paused = true },
+                };
+            }
+
             var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
             var layer = runtime.Typed?.CreateLayer(name);
             return system => RaftExtension.Get(system).StartServer(settings, Create, feed, layer);

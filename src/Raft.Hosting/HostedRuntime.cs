@@ -33,12 +33,12 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
     {
         _builder = builder;
         _provider = provider;
-        _settings = new(() => new RuntimeSettings(
+        _settings = new(() => RescueMode.RequireApplied(new RuntimeSettings(
             builder,
             provider.GetService<IConfiguration>(),
             provider.GetService<IHostEnvironment>()?.IsDevelopment() == true,
             builder.UsesApplicationActorSystem ? _akka!.Configuration.GetOrElse(Akka.Configuration.Config.Empty) : null,
-            provider));
+            provider)));
         _runtime = new(() =>
         {
             var runtime = StartRuntime();
@@ -62,10 +62,11 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
     {
         if ((builder.UsesApplicationActorSystem
             ? nameof(RaftBuilder.UseApplicationActorSystem)
-            : builder.Features.Find(static feature => feature.RequiresAkkaHosting)?.Name) is { } call)
+            : builder.Features.Find(feature => feature.RequiresAkkaHosting && !builder.IsRescue)?.Name) is { } call)
         {
             throw new RaftConfigurationException(
-                $"{call} configures the actor system of Akka.Hosting, and there is none; call AddAkka, or remove it.");
+                $"{call} configures the actor system of Akka.Hosting, and there is none; call AddAkka, or remove it."
+                + (builder.UsesApplicationActorSystem ? null : " If this host only serves a restore, set Raft__Rescue=true."));
         }
     }
 
@@ -138,8 +139,9 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _ = Runtime;
-        if (_akka is not null)
+        // In rescue mode, the application's actor system is created only if the servers run in it.
+        var needsApplication = !Runtime.IsRescue || _builder.UsesApplicationActorSystem;
+        if (_akka is not null && needsApplication)
         {
             // Attach before Akka.Hosting runs the application's own WithActors callbacks, which may look up our actors.
             Attach(_provider.GetRequiredService<ActorSystem>());
@@ -158,7 +160,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             return Task.CompletedTask;
         }
 
-        AdditionalHealthChecks.Of(Runtime.ActorSystem).IsStopping = true;
+        ProcessHealth.Of(Runtime.ActorSystem).IsStopping = true;
 
         // The running outbox handlers finish while the services and actors that they use are still there.
         var timeout = _settings.Value.Config.WithFallback(RaftSettings.DefaultConfig()).GetTimeSpan("raft.outbox.drain-timeout");

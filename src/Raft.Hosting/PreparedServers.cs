@@ -5,8 +5,6 @@ using Akka.Hosting;
 using Akka.Remote;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Servers.Health;
-using Raft.Collections.Hosting;
 using Raft.Settings;
 
 namespace Raft.Hosting;
@@ -18,7 +16,7 @@ namespace Raft.Hosting;
 internal sealed class PreparedServers : IDisposable
 {
     private readonly RuntimeSettings _settings;
-    private readonly List<(string Group, Action<ActorSystem> Start)> _servers;
+    private readonly List<Action<ActorSystem>> _servers;
     private readonly RaftStorage? _storage;
     private bool _isStorageOwnedBySystem;
 
@@ -28,7 +26,7 @@ internal sealed class PreparedServers : IDisposable
         _settings = settings;
         _servers = settings.IsClientOnly
             ? []
-            : [.. settings.Builder.Groups.Select(group => (group.Name, group.Prepare(settings)))];
+            : [.. settings.Builder.Groups.Select(group => group.Prepare(settings))];
         _storage = settings.IsClientOnly ? null : RaftStorage.Open(settings.Config);
     }
 
@@ -91,10 +89,9 @@ internal sealed class PreparedServers : IDisposable
                 + "cannot reach it; pass the name of AddAkka to UseApplicationActorSystem, and use it in full addresses");
         }
 
-        foreach (var (group, start) in _servers)
+        foreach (var start in _servers)
         {
             start(system);
-            AddQuotaCheck(system, group);
         }
 
         if (_settings.Local is { TemporaryDirectory: null })
@@ -124,10 +121,6 @@ internal sealed class PreparedServers : IDisposable
             yield return failure;
         }
     }
-
-    private static void AddQuotaCheck(ActorSystem system, string group) =>
-        AdditionalHealthChecks.Of(system).All[(group, HealthCheckKind.Quota)] =
-            (_, _) => Task.FromResult(QuotaHealth.FindProblem(system, group));
 
     private ActorSystem CreateSystem(Setup? logging)
     {

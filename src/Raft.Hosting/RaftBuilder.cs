@@ -61,6 +61,9 @@ public sealed class RaftBuilder
     /// <summary>The tool that only inspects the application; null if the application really runs.</summary>
     internal DesignTimeTool? Tool { get; set; } = DesignTimeTool.Current;
 
+    /// <summary>Whether <see cref="RescueMode"/> has replaced the host's services.</summary>
+    internal bool IsRescue { get; set; }
+
     internal bool UsesApplicationActorSystem { get => field && Tool is null; private set; }
 
     internal bool UsesTemporaryServer { get => field && Tool is null; private set; }

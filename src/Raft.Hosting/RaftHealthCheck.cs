@@ -50,7 +50,7 @@ internal sealed record RaftHealthCheck(
             }
 
             var problem = await FindProblemAsync(runtime, group, kind, options.Timeout, cancellationToken);
-            var advice = AdditionalHealthChecks.Of(runtime.ActorSystem).Advice.GetValueOrDefault(kind);
+            var advice = ProcessHealth.Of(runtime.ActorSystem).Advice.GetValueOrDefault(kind);
             return problem is null ? HealthCheckResult.Healthy(advice) : new HealthCheckResult(failure, problem);
         })
         {
@@ -64,6 +64,11 @@ internal sealed record RaftHealthCheck(
         if (!runtime.IsClientOnly)
         {
             return await new ServerHealth(runtime.ActorSystem, group).FindProblemAsync(kind, timeout, cancellationToken);
+        }
+
+        if (kind == HealthCheckKind.Ready && runtime.IsRescue)
+        {
+            return ProcessHealth.RescueReason;
         }
 
         return kind == HealthCheckKind.Ready ? await FindClientProblemAsync(runtime, group, timeout, cancellationToken) : null;

@@ -30,6 +30,7 @@ public static class RaftHostingExtensions
         ArgumentNullException.ThrowIfNull(configure);
         var builder = services.GetOrAddBuilder();
         configure(builder);
+        RescueMode.AddIfRequested(services, builder);
         if (builder.UsesApplicationActorSystem)
         {
             DeferredShutdownAkkaService.AddTo(services);

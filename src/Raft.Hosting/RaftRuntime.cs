@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor.Setup;
+using Akka.Event;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -61,26 +62,26 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
         Backups = new BackupClient(Builder.Groups.Select(BackupOf), settings.BackupCodec);
         _archive = new ProcessArchive(this);
-        var health = AdditionalHealthChecks.Of(system);
+        var health = ProcessHealth.Of(system);
         health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);
         health.IsReadyBeforeBootstrap = settings.IsReadyBeforeBootstrap;
+        health.IsRescue = settings.IsRescue;
+        if (settings.IsRescue)
+        {
+            health.Advice[HealthCheckKind.Ready] = ProcessHealth.RescueReason;
+            Logging.GetLogger(system, typeof(RaftRuntime)).Warning(
+                "Started in rescue mode, without the application. Restart this process without Raft:Rescue after the restore");
+        }
+
         if (settings.IsReadyBeforeBootstrap)
         {
             health.Advice[HealthCheckKind.Ready] = "turn raft.ready-before-bootstrap off once all groups have bootstrapped";
         }
 
-        if (settings.Backup is { } schedule)
+        if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.url") is "")
         {
-            var first = GetServer(schedule.Groups[0]);
-            new BackupSchedule(system, first, Backups, BackupStore!, schedule)
-            {
-                HaveWaitedAsync = _archive.Client.HaveWaitedAsync,
-            }.Start();
-        }
-        else if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.url") is "")
-        {
-            health.Advice[HealthCheckKind.Backup] =
-                "no backups are scheduled; set raft.backup.url, to none if you back up in another way";
+            health.Advice[HealthCheckKind.Archive] =
+                "nothing is backed up; set raft.backup.url, to none if you back up in another way";
         }
     }
 
@@ -89,6 +90,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     /// <summary>Whether this process runs no servers (<c>Raft:ClientOnly</c>), as under a design-time tool.</summary>
     public bool IsClientOnly => Settings.IsClientOnly;
+
+    /// <summary>
+    /// Whether this process runs only for a restore (<c>Raft:Rescue</c>). The host then starts none of the application's
+    /// services. Code in <c>Main</c> that uses a group before the host runs must check this property, and skip that step.
+    /// </summary>
+    public bool IsRescue => Settings.IsRescue;
 
     /// <summary>
     /// This process's client for the distributed locks that <c>AddLocks</c> added. It stops with the

@@ -118,16 +118,15 @@ internal sealed class RuntimeSettings
 
     public bool IsClientOnly { get; private set; }
 
+    public bool IsRescue { get; private set; }
+
     /// <summary>Whether a server counts as ready while its group does not exist yet.</summary>
     public bool IsReadyBeforeBootstrap { get; private set; }
-
-    /// <summary>The settings of scheduled backups; null if this process writes none.</summary>
-    public Backups.BackupSettings? Backup { get; private set; }
 
     /// <summary>The store of backups and log archives, also in a client; null if none is set.</summary>
     public Backups.Stores.StoreUrl? BackupUrl { get; private set; }
 
-    /// <summary>The settings of the log archive, also in a client; null if it is off.</summary>
+    /// <summary>The settings of the log archive, also in a client; null if no URL is set.</summary>
     public Backups.Archiving.ArchiveSettings? Archive { get; private set; }
 
     /// <summary>Compresses and encrypts backups, also those that are not written to the store.</summary>
@@ -278,7 +277,8 @@ internal sealed class RuntimeSettings
 
         IsClientOnly = RaftSettingsReader.ReadValue(
             Config, "raft.client-only", SettingType.Boolean, static one => one.GetBoolean());
-        IsReadyBeforeBootstrap = RaftSettingsReader.ReadValue(
+        IsRescue = RaftSettingsReader.ReadValue(Config, RescueMode.Path, SettingType.Boolean, static one => one.GetBoolean());
+        IsReadyBeforeBootstrap = !IsRescue && RaftSettingsReader.ReadValue(
             Config, "raft.ready-before-bootstrap", SettingType.Boolean, static one => one.GetBoolean());
         if (!IsClientOnly && Builder.Groups.FirstOrDefault(static group => group.IsRemote) is { } remote)
         {
@@ -292,18 +292,9 @@ internal sealed class RuntimeSettings
             ReadAddresses(group.Name);
         }
 
-        Backup = IsClientOnly || Builder.UsesTemporaryServer
-            ? null
-            : Backups.BackupSettings.Read(Config, [.. Builder.Groups.Select(static group => group.Name)]);
         if (!Builder.UsesTemporaryServer)
         {
-            BackupUrl = Backups.BackupSettings.ReadUrl(Config);
-            BackupCodec = Backups.BackupSettings.ReadCodec(Config);
-        }
-
-        if (BackupUrl is not null && Backups.BackupSettings.ReadValues(Config) is { ArchiveLog: true } backup)
-        {
-            Archive = new(backup.ArchiveInterval, backup.Interval, backup.Keep) { FlushTimeout = backup.ArchiveFlushTimeout };
+            ReadBackupSettings();
         }
 
         _ = PayloadCodec.Of(Config);
@@ -315,6 +306,22 @@ internal sealed class RuntimeSettings
             $"{ListeningAddress.Tcp}.ssl.certificate.path", string.Empty,
             "set it to this process's .pfx file, because raft.tls.authority is set");
         RaftRemoting.RequireCertificate(Config);
+    }
+
+    private void ReadBackupSettings()
+    {
+        var backup = Backups.BackupSettings.ReadValues(Config);
+        if (!IsClientOnly)
+        {
+            Backups.BackupSettings.CheckExceptGroups(Config, [.. Builder.Groups.Select(static group => group.Name)]);
+        }
+
+        BackupUrl = Backups.BackupSettings.ReadUrl(Config);
+        BackupCodec = Backups.BackupSettings.ReadCodec(Config);
+        if (BackupUrl is not null)
+        {
+            Archive = new(backup.ArchiveInterval, backup.Interval, backup.Keep) { FlushTimeout = backup.ArchiveFlushTimeout };
+        }
     }
 
     private void ReadAddresses(string group)

@@ -4,11 +4,14 @@ using Raft.Backups.Stores;
 
 namespace Raft.S3;
 
-/// <summary>The requests to one S3 bucket. The SDK returns null for each empty list.</summary>
-internal sealed class S3BucketClient(AmazonS3Client client, string bucket, bool isChunked) : IBucketClient
+/// <summary>
+/// The requests to one S3 bucket. The SDK returns null for each empty list. Uploads are not chunked, because Garage and rclone
+/// refuse or garble the SDK's chunks. The signature then covers the SHA-256 hash of the whole body, over HTTP and HTTPS alike.
+/// </summary>
+internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBucketClient
 {
     public Task PutAsync(string path, Stream content, CancellationToken cancellationToken) => client.PutObjectAsync(
-        new PutObjectRequest { BucketName = bucket, Key = path, InputStream = content, UseChunkEncoding = isChunked },
+        new PutObjectRequest { BucketName = bucket, Key = path, InputStream = content, UseChunkEncoding = false },
         cancellationToken);
 
     public async Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken) =>
@@ -25,7 +28,7 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket, bool 
             PartNumber = number,
             InputStream = content,
             PartSize = content.Length,
-            UseChunkEncoding = isChunked,
+            UseChunkEncoding = false,
         };
         return (await client.UploadPartAsync(request, cancellationToken).ConfigureAwait(false)).ETag;
     }

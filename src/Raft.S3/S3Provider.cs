@@ -12,22 +12,16 @@ internal sealed class S3Provider : IBucketProvider
     {
         var endpoint = url.Option("endpoint");
         var region = url.Option("region");
-        var isChunked = url.Option("chunked-upload") != "false";
         var config = new AmazonS3Config
         {
             // Most other servers have no host name for each bucket.
             ForcePathStyle = url.Option("path-style") is { } style ? style == "true" : endpoint is not null,
             MaxErrorRetry = 2,
 
-            // The objects have checksums of their own.
+            // The objects have checksums of their own, and not every server knows the SDK's.
+            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
         };
-        if (!isChunked)
-        {
-            // The SDK sends its default checksum as the trailer of a chunked body.
-            config.RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED;
-        }
-
         if (endpoint is not null)
         {
             config.ServiceURL = endpoint;
@@ -38,7 +32,7 @@ internal sealed class S3Provider : IBucketProvider
             config.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
         }
 
-        return new S3BucketClient(new AmazonS3Client(config), url.Bucket, isChunked);
+        return new S3BucketClient(new AmazonS3Client(config), url.Bucket);
     }
 
     public string? Describe(Exception failure) => failure switch

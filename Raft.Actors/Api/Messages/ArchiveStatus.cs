@@ -7,7 +7,7 @@ public sealed record ArchiveStatus
 {
     /// <summary>
     /// How far the log archive is behind: it can restore every write that was acknowledged longer ago than this. It is null if
-    /// the group is <see cref="NotArchived"/>.
+    /// the group is <see cref="NotArchived"/>, or gets only bases.
     /// </summary>
     [Key(0)] public TimeSpan? Lag { get; init; }
 
@@ -20,7 +20,7 @@ public sealed record ArchiveStatus
     /// <summary>Why the archive is behind or cannot be maintained, with the remedy; null if it is healthy.</summary>
     [Key(1)] public string? Problem { get; init; }
 
-    /// <summary>Why this group's log is not archived, although the process archives logs; otherwise null.</summary>
+    /// <summary>Why this group is not archived, although the process archives others; otherwise null.</summary>
     [Key(2)] public string? NotArchived { get; init; }
 
     [Key(3)] internal long FromTimestamp { get; init; }
@@ -30,17 +30,23 @@ public sealed record ArchiveStatus
     /// <summary>The index of the last entry that is stored in the archive; null if it is not known.</summary>
     [Key(5)] internal long? LastIndex { get; init; }
 
-    /// <summary>The timeline in which a base leads to that entry; null if none is known to.</summary>
+    /// <summary>The timeline that the group writes; null if it is not known.</summary>
     [Key(6)] internal string? Timeline { get; init; }
 
-    /// <summary>The ID of the key with which the leader encrypts the archive; null if it has none.</summary>
-    [Key(7)] internal string? KeyId { get; init; }
+    /// <summary>The name of the base from which the latest write can be restored; null if there is none.</summary>
+    [Key(7)] internal string? Base { get; init; }
 
     /// <summary>
-    /// Whether the <see cref="Problem"/> is that this follower could not restore what its leader archives, because their settings
+    /// Whether the <see cref="Problem"/> is that this follower could not restore what its leader archives, as when their settings
     /// differ. The leader cannot know that.
     /// </summary>
     [Key(8)] internal bool DiffersFromLeader { get; init; }
+
+    /// <summary>The name of the last segment that the current leader has written; null if it has written none.</summary>
+    [Key(9)] internal string? Segment { get; init; }
+
+    /// <summary>Why the leader's last attempt to check the archive or to write a base has failed; null if it has not.</summary>
+    [Key(10)] internal string? Failure { get; init; }
 
     private static DateTimeOffset? TimeOf(long timestamp) =>
         timestamp > 0 && timestamp <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()

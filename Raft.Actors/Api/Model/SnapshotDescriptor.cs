@@ -11,7 +11,13 @@ namespace Raft.Messages;
 /// <param name="Bytes">The length of the snapshot's content, in bytes.</param>
 /// <param name="Checksum">The CRC-32C of the snapshot's content.</param>
 internal sealed record SnapshotDescriptor(
-    long Index, long Term, Configuration Configuration, long ConfigurationIndex, long Bytes, uint Checksum);
+    long Index, long Term, Configuration Configuration, long ConfigurationIndex, long Bytes, uint Checksum)
+{
+    /// <summary>
+    /// The timestamp of the last entry that the state had applied. A log that is compacted to nothing continues from it.
+    /// </summary>
+    public long Timestamp { get; init; }
+}
 
 /// <summary>
 /// A snapshot in this server's snapshot store, split into chunks of equal length. The last chunk may be shorter.

@@ -43,6 +43,7 @@ internal static class ConfigurationKeys
     [
         "group", "groups", "types", "object-formats", "remoting", "inbound-filter", "tls", "client-only", "persistence",
         "backup", "ready-before-bootstrap", "node-dispatcher", "state-machine-dispatcher", "disk-dispatcher", "node-mailbox",
+        "rescue",
     ];
 
     /// <summary>

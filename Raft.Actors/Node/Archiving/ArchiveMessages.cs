@@ -12,16 +12,38 @@ internal sealed record ReadAppliedEntries(long? RetainAfter) : IDeadLetterSuppre
 
     /// <summary>The maximum size of those entries, in bytes. It does not apply to the first.</summary>
     public int MaxBytes { get; init; }
+
+    /// <summary>
+    /// Receives one <see cref="Akka.Done"/> when the archiver should not wait for its interval; null to leave that as it is.
+    /// </summary>
+    public IActorRef? Subscriber { get; init; }
 }
 
 /// <summary>What a server has applied of its log.</summary>
 /// <param name="Group">The group's identity.</param>
 /// <param name="Term">The server's term.</param>
-/// <param name="BaseIndex">The index up to which the log is compacted.</param>
 /// <param name="LastApplied">The index of the last applied entry.</param>
-internal sealed record AppliedEntries(GroupIdentity Group, long Term, long BaseIndex, long LastApplied)
+internal sealed record AppliedEntries(GroupIdentity Group, long Term, long LastApplied)
     : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
+    /// <summary>The last entry that is compacted.</summary>
+    public (long Index, long Term) Compacted { get; init; }
+
+    /// <summary>The <see cref="Command.LogTime"/> of the last applied entry.</summary>
+    public long LogTime { get; init; }
+
+    /// <summary>The leader's current <see cref="LogEntry.ClockOffset"/>; null on other servers.</summary>
+    public long? ClockOffset { get; init; }
+
+    /// <summary>Identifies the code that runs the logged commands; 0 for a typed state machine, whose log has only rows.</summary>
+    public uint Build { get; init; }
+
+    /// <summary>The number of <see cref="WakeArchiver"/> requests that the node has received.</summary>
+    public long WakeRequests { get; init; }
+
+    /// <summary>The one with the highest <see cref="WakeArchiver.BaseAfter"/> among them.</summary>
+    public WakeArchiver BaseRequest { get; init; } = new();
+
     /// <summary>Whether the server leads, and has applied everything that earlier leaders have committed.</summary>
     public bool IsLeader { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
@@ -7,7 +8,7 @@ namespace Raft.Actors.Node.Archiving;
 
 /// <summary>
 /// The node's side of the log archive (docs/internals/archive.md): it passes entries to the process's archiver, and knows which
-/// the archive still needs. The archiver only ever asks, so the node never waits for it.
+/// the archive still needs. Only an erasure waits for the archiver.
 /// </summary>
 /// <remarks>
 /// Only applied entries are archived. They include every acknowledged write, and no command at which the state machine stops
@@ -18,6 +19,12 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
     private long _retainAfter;
     private long _reads;
     private long? _ledTerm;
+    private long _wakeRequests;
+    private WakeArchiver _baseRequest = new();
+    private IActorRef? _subscriber;
+
+    // What the archiver was last woken for.
+    private (long Term, bool IsLeader, long SnapshotIndex, long WakeRequests) _notified;
 
     /// <summary>
     /// The index after which the archive needs the entries; null if it needs none. Followers retain them too, because one may
@@ -27,16 +34,47 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
     public long? RetainAfter =>
         state.Settings.IsLogArchived && state.Disk.Shortage is null ? Math.Max(_retainAfter, state.Log.BaseIndex) : null;
 
+    /// <summary>Returns whether the archive is not known to have the entries up to an index, although it needs them.</summary>
+    public bool Lacks(long index) => state.Settings.IsLogArchived && _retainAfter + 1 < index;
+
     public void OnElected() => _ledTerm = state.Term;
 
-    public void OnRead(ReadAppliedEntries request, TimeSpan staleness)
+    public void OnWake(WakeArchiver request)
     {
+        _wakeRequests++;
+        if (request.BaseAfter > _baseRequest.BaseAfter && request.BaseAfter <= state.CommitIndex)
+        {
+            _baseRequest = request;
+        }
+    }
+
+    /// <summary>Wakes the archiver for a new leadership, for a request, and for a snapshot, which compaction follows.</summary>
+    public void WakeIfDue(long snapshotIndex)
+    {
+        var current = (state.Term, state.Role == RaftRole.Leader, snapshotIndex, _wakeRequests);
+        if (_subscriber is not null && current != _notified)
+        {
+            effects.Tell(_subscriber, Akka.Done.Instance);
+            _subscriber = null;
+            _notified = current;
+        }
+    }
+
+    public void OnRead(ReadAppliedEntries request, TimeSpan staleness, long? clockOffset)
+    {
+        _subscriber = request.Subscriber ?? _subscriber;
         _retainAfter = request.RetainAfter ?? _retainAfter;
         var log = state.Log.View;
         var isLeader = state.Role == RaftRole.Leader;
         var lastAcknowledged = machine.StoppedReason is null ? machine.LastDispatched : machine.LastApplied;
-        var applied = new AppliedEntries(state.Identity.Group, state.Term, log.BaseIndex, machine.LastApplied)
+        var applied = new AppliedEntries(state.Identity.Group, state.Term, machine.LastApplied)
         {
+            Compacted = (log.BaseIndex, log.BaseTerm),
+            LogTime = machine.Applied.LogTime,
+            ClockOffset = clockOffset,
+            Build = machine.Profile.HasTransactions ? 0 : HashOf(state.Identity.Build),
+            WakeRequests = _wakeRequests,
+            BaseRequest = _baseRequest,
             IsLeader = isLeader && log.TermAt(machine.LastApplied) == state.Term,
             IsLastLeader = _ledTerm is not null && log.TermAt(lastAcknowledged) == _ledTerm,
             LastAcknowledged = lastAcknowledged,
@@ -56,4 +94,6 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
         var read = new ArchiveRead(log, after, request.MaxBytes, applied, effects.Sender);
         effects.Spawn(Props.Create(() => new ArchiveReadActor(settings, read)).On(settings.Dispatcher), $"archive-{++_reads}");
     }
+
+    private static uint HashOf(ServerBuild? build) => (uint)Capabilities.Hash(Encoding.UTF8.GetBytes($"{build?.Build}"));
 }

@@ -46,7 +46,7 @@ internal sealed partial class LeaderRole
         _restores = restores;
         _machine = machine;
         _health = health;
-        _leadership = new LeaderState(state, state.WallClock());
+        _leadership = new LeaderState(state, state.WallClock(), retained.Newest?.Content.Timestamp ?? 0);
         _forwarded = new ForwardedCommands(state.Term);
         _lastTick = state.Now;
         var integrity = health.Integrity;
@@ -64,7 +64,7 @@ internal sealed partial class LeaderRole
             state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
         _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
         Monitor = new FollowerMonitor(state, effects, machine, health.Release, _leadership, Followers, observations);
-        Clocks = new ClockComparison(state, effects, Followers, machine.Shared.GroupClock);
+        Clocks = new ClockComparison(state, effects, _leadership, Followers, machine.Shared.GroupClock);
         Drain = new EffectDrain(state, effects, machine, health, leadershipTransfer);
         TransferInitiator = new LeadershipTransferInitiator(
             state, effects, machine, health, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
@@ -92,6 +92,9 @@ internal sealed partial class LeaderRole
 
     /// <summary>The time since a majority last confirmed this leader.</summary>
     public TimeSpan UnconfirmedFor => (_state.Now - _leadership.ConfirmedAt) ?? _leadership.TimeSinceQuorumContact;
+
+    /// <inheritdoc cref="LeaderState.ClockOffset"/>
+    public long? ClockOffset => _leadership.ClockOffset;
 
     /// <summary>The component that serves reads on the leader.</summary>
     public LeaderReads Reads { get; }

@@ -1,4 +1,5 @@
 using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica;
@@ -14,7 +15,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// </summary>
 internal sealed class Erasure(
     NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
-    SnapshotCoordinator snapshots, LogCompactor compaction, IReplicaFiles files, Func<IActorRef?> segmentJournal)
+    SnapshotCoordinator snapshots, LogCompactor compaction, ArchiveSource archive, IReplicaFiles files,
+    Func<IActorRef?> segmentJournal)
 {
     private long _stateErasedTo;
     private int _pendingSeals;
@@ -93,6 +95,12 @@ internal sealed class Erasure(
         {
             snapshots.TakeEvenIfUpToDate();
             return "it is taking a snapshot";
+        }
+
+        // The compaction below would otherwise leave a gap in the archive.
+        if (archive.Lacks(newest.Index))
+        {
+            return ErasureProgress.AwaitsArchive;
         }
 
         // The entries in memory would otherwise reach the journal of the next new member.

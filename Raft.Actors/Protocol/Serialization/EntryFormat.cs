@@ -4,17 +4,17 @@ namespace Raft.Actors.Protocol.Serialization;
 
 /// <summary>
 /// Serializes consecutive log entries for AppendEntries and the journal. The layout is the count and the first index, then
-/// each entry's term, kind, timestamp, data and extensions, and its session if the kind's high bit is set. The next bit marks
-/// an ordered session. Later indexes are implicit, so the format cannot express gaps. Entry data is opaque.
+/// each entry's term, kind, timestamp, clock offset, data and extensions, and its session if the kind's high bit is set. The next
+/// bit marks an ordered session. Later indexes are implicit, so the format cannot express gaps. Entry data is opaque.
 /// </summary>
 internal static class EntryFormat
 {
     private const byte WithSession = 0x80;
     private const byte WithOrderedSession = 0xC0;
 
-    // The smallest encoded entry: one byte each for the term, kind, timestamp, data format, data length and extensions
-    // length.
-    private const int MinimumEntrySize = 6;
+    // The smallest encoded entry: one byte each for the term, kind, timestamp, clock offset, data format, data length and
+    // extensions length.
+    private const int MinimumEntrySize = 7;
 
     /// <summary>Estimates the serialized size of the entries, for sizing the initial buffer.</summary>
     public static int SizeHint(ImmutableArray<LogEntry> entries)
@@ -55,6 +55,7 @@ internal static class EntryFormat
             writer.Index(entry.Term);
             writer.Byte((byte)((byte)entry.Kind | FlagsOf(entry.Session)));
             writer.Signed(entry.Timestamp);
+            writer.Signed(EncodeOffset(entry.ClockOffset));
             writer.Payload(entry.Data);
             writer.Bytes(entry.Extensions.Span);
             if (entry.Session is not null)
@@ -87,9 +88,11 @@ internal static class EntryFormat
             var term = reader.Index();
             var kind = reader.Choice((byte)EntryKind.Transaction, WithOrderedSession, "entry kind", out var flags);
             var timestamp = reader.Signed();
+            var clockOffset = DecodeOffset(reader.Signed());
             var data = reader.Payload();
             entries[i] = new LogEntry(first + i, term, (EntryKind)kind, data, reader.Bytes(), timestamp)
             {
+                ClockOffset = clockOffset,
                 Session = flags switch
                 {
                     0 => null,
@@ -102,6 +105,16 @@ internal static class EntryFormat
 
         return ImmutableCollectionsMarshal.AsImmutableArray(entries);
     }
+
+    // Zero stands for an unknown offset, so that it takes one byte like the usual ones.
+    private static long EncodeOffset(long? offset) => offset >= 0 ? offset.Value + 1 : offset ?? 0;
+
+    private static long? DecodeOffset(long encoded) => encoded switch
+    {
+        0 => null,
+        > 0 => encoded - 1,
+        _ => encoded,
+    };
 
     private static byte FlagsOf(CommandSession? session) => session switch
     {

@@ -91,6 +91,7 @@ internal static class MessageTable
         Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
         Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
         Request<OpenGroup>("q.og"),
+        Request<WakeArchiver>("q.wa"),
         Request<OpenExport>("q.eo"),
         Request<ReadExport>("q.er"),
         Request<ReadChanges>("q.w"),

@@ -121,6 +121,7 @@ internal static class SnapshotFormat
         writer.Index(content.ConfigurationIndex);
         writer.Index(content.Bytes);
         writer.Index(content.Checksum);
+        writer.Signed(content.Timestamp);
     }
 
     public static SnapshotDescriptor ReadDescriptor(ref WireReader reader)
@@ -128,7 +129,10 @@ internal static class SnapshotFormat
         var index = reader.Index();
         var term = reader.Index();
         var configuration = ConfigurationCodec.Read(ref reader);
-        return new SnapshotDescriptor(index, term, configuration, reader.Index(), reader.Index(), ReadChecksum(ref reader));
+        return new SnapshotDescriptor(index, term, configuration, reader.Index(), reader.Index(), ReadChecksum(ref reader))
+        {
+            Timestamp = reader.Signed(),
+        };
     }
 
     public static uint ReadChecksum(ref WireReader reader)

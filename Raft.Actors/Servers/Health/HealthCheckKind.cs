@@ -32,9 +32,6 @@ internal enum HealthCheckKind
     /// <summary>No command's handler hangs on this server, and no backfill of an index or a migration fails.</summary>
     Handlers,
 
-    /// <summary>Scheduled backups succeed. Only the server that writes them knows of a failure.</summary>
-    Backup,
-
     /// <summary>The log archive keeps up, and can restore the group. A group that is not archived always passes.</summary>
     Archive,
 

@@ -16,12 +16,12 @@ internal sealed class ServerHealth(ActorSystem system, string group)
 
     public string Group => group;
 
-    /// <inheritdoc cref="AdditionalHealthChecks.Advice"/>
-    public IReadOnlyDictionary<HealthCheckKind, string> Advice => Registry.Advice;
+    /// <inheritdoc cref="ProcessHealth.Advice"/>
+    public IReadOnlyDictionary<HealthCheckKind, string> Advice => Process.Advice;
 
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
 
-    private AdditionalHealthChecks Registry => AdditionalHealthChecks.Of(system);
+    private ProcessHealth Process => ProcessHealth.Of(system);
 
     private ServerMetrics? Metrics => Extension?.MetricsOf(group);
 
@@ -38,16 +38,13 @@ internal sealed class ServerHealth(ActorSystem system, string group)
             HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
             HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
             HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
-            HealthCheckKind.Quota => await CheckAdditionalAsync() ?? FindFullTables(),
+            HealthCheckKind.Quota => QuotaHealth.FindProblem(group, Metrics?.Quota),
             HealthCheckKind.Outbox => FindEffectProblem(),
             HealthCheckKind.Handlers => Metrics?.ReleaseConflict ?? Metrics?.HandlerProblem,
-            HealthCheckKind.Backup => await CheckAdditionalAsync(),
             HealthCheckKind.Archive => Metrics?.DescribeArchive?.Invoke().Problem,
             HealthCheckKind.Members => await FindMemberProblemAsync(timeout, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such health check."),
         };
-
-        Task<string?> CheckAdditionalAsync() => FindAdditionalProblemAsync(kind, timeout, cancellationToken);
 
         // A node that does not respond may just be busy, which a restart would not fix.
         async Task<string?> CheckLivenessAsync() => await AskStatusAsync(timeout, cancellationToken) is { } response
@@ -67,9 +64,16 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
     public string? FindReadinessProblem(RaftStatus status)
     {
-        if (Registry.IsStopping)
+        if (Process.IsStopping)
         {
             return "the server is stopping";
+        }
+
+        if (Process.IsRescue)
+        {
+            return HealthRules.FindReadinessProblem(status) is { } problem
+                ? $"{ProcessHealth.RescueReason}. Also, {problem}"
+                : ProcessHealth.RescueReason;
         }
 
         if (IsExcusedUntilBootstrap(status))
@@ -82,7 +86,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
 
     /// <summary>Returns whether the server is ready only because <c>raft.ready-before-bootstrap</c> says so.</summary>
     public async Task<bool> IsExcusedUntilBootstrapAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        Registry is { IsReadyBeforeBootstrap: true, IsStopping: false }
+        Process is { IsReadyBeforeBootstrap: true, IsStopping: false }
         && await AskStatusAsync(timeout, cancellationToken) is RaftStatus status
         && IsExcusedUntilBootstrap(status);
 
@@ -92,16 +96,6 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     /// </summary>
     public bool IsMember(RaftStatus status) =>
         status.Configuration.Contains(status.ServerId) && FindMissedRemoval(status) is null;
-
-    /// <summary>
-    /// Runs the registered check for problems that the group's own node cannot see, such as an overdue backup.
-    /// Returns a description of the problem, or null.
-    /// </summary>
-    private async Task<string?> FindAdditionalProblemAsync(
-        HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
-        Registry.All.TryGetValue((group, kind), out var check)
-            ? await check(timeout, cancellationToken)
-            : null;
 
     /// <summary>
     /// Returns the free and total bytes of the server's data disk, or null if all its data is in an external database.
@@ -120,12 +114,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     }
 
     private bool IsExcusedUntilBootstrap(RaftStatus status) =>
-        Registry.IsReadyBeforeBootstrap && HealthRules.IsBeforeFirstLeader(status);
-
-    /// <summary>Describes the rows of a typed state machine if they have nearly reached their quota; otherwise null.</summary>
-    private string? FindFullTables() => Metrics?.Quota is { IsOfRows: true, Utilization: >= 0.9 } level
-        ? $"the tables use {100 * level.Utilization:0}% of raft.transactions.quota"
-        : null;
+        Process.IsReadyBeforeBootstrap && HealthRules.IsBeforeFirstLeader(status);
 
     /// <summary>Returns the node's response to a status request, or null after the timeout.</summary>
     private async Task<object?> AskStatusAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -159,7 +148,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
         status,
         MeasuredServers.AgeOfSnapshot(group, status.ServerId),
         _settings.Value.Snapshots.ThresholdEntries,
-        Registry.Limits.SnapshotAge);
+        Process.Limits.SnapshotAge);
 
     private string? FindMissedRemoval(RaftStatus status) =>
         status.LeaderId.IsNone ? Extension?.Process.ReportOf(group)?.MissedRemoval : null;
@@ -168,7 +157,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     {
         // Twice the reserve, so that a large reserve or snapshot cannot cause refusals without a warning.
         var reserve = ReserveBytes;
-        return GetDiskSpace() is { } disk && disk.Free < Math.Max(Registry.Limits.FreeBytes, 2 * reserve)
+        return GetDiskSpace() is { } disk && disk.Free < Math.Max(Process.Limits.FreeBytes, 2 * reserve)
             ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
                 + (reserve == 0 ? null
                     : disk.Free < reserve ? $", less than its reserve of {reserve >> 20} MiB; delete data or enlarge the disk"

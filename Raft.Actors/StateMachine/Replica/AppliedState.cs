@@ -222,6 +222,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public AppliedUpTo DescribeProgress(long index) => new(index, Replacement.Status)
     {
         ApplyTime = _applyTime,
+        LogTime = Sessions.Time,
         IsStaging = Disk is null && Replacement.Bytes > 0,
     };
 

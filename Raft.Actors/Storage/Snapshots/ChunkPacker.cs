@@ -58,6 +58,9 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     }
 
     /// <summary>Returns the descriptor of the snapshot that was packed.</summary>
-    public StoredSnapshot Describe(long index, long term, Configuration configuration, long configurationIndex) =>
-        new(new SnapshotDescriptor(index, term, configuration, configurationIndex, Bytes, _checksum), number, Chunks, chunkBytes);
+    public StoredSnapshot Describe(long index, long term, Configuration configuration, long configurationIndex, long timestamp)
+    {
+        var content = new SnapshotDescriptor(index, term, configuration, configurationIndex, Bytes, _checksum);
+        return new(content with { Timestamp = timestamp }, number, Chunks, chunkBytes);
+    }
 }

@@ -64,8 +64,8 @@ internal sealed class LocalSnapshotInput : SnapshotInput
         return Packer.HasBufferedBytes ? Packer.TakeChunk() : null;
     }
 
-    public override StoredSnapshot Describe() =>
-        Packer.Describe(_write.View.Index, _write.View.Term, _write.Configuration, _write.ConfigurationIndex);
+    public override StoredSnapshot Describe() => Packer.Describe(
+        _write.View.Index, _write.View.Term, _write.Configuration, _write.ConfigurationIndex, _write.View.Timestamp);
 
     public override void Dispose()
     {
@@ -207,7 +207,7 @@ internal sealed class ReceivedSnapshotInput(
 
     public override StoredSnapshot Describe()
     {
-        var stored = Packer.Describe(content.Index, content.Term, content.Configuration, content.ConfigurationIndex);
+        var stored = Packer.Describe(content.Index, content.Term, content.Configuration, content.ConfigurationIndex, content.Timestamp);
         return stored.Content.Checksum == content.Checksum
             ? stored
             : throw new MalformedMessageException(

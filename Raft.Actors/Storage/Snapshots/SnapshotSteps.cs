@@ -20,6 +20,9 @@ internal sealed record ViewTaken(
     IStateMachineSnapshot? Replacement,
     IStateMachineSnapshot? View)
 {
+    /// <inheritdoc cref="SnapshotDescriptor.Timestamp"/>
+    public long Timestamp { get; init; }
+
     /// <summary>
     /// Disposes a view that will not be written. That runs the application's code, which may block. So it moves to the thread
     /// pool if this thread is running Raft's actors (a <see cref="Turn"/>).

@@ -10,15 +10,15 @@ namespace Raft.Tests.AspNetCore.Endpoints;
 public sealed class HealthAgreementTests
 {
     [Theory]
-    [InlineData(false, 0, "advice: no backups are scheduled", 200, "healthy", ExitCode.Success)]
-    [InlineData(true, 0, "the last backup to", 503, "warning", ExitCode.Warning)]
+    [InlineData(false, 0, "advice: nothing is backed up", 200, "healthy", ExitCode.Success)]
+    [InlineData(true, 0, "unwritable-store", 503, "warning", ExitCode.Warning)]
     [InlineData(false, long.MaxValue, "MiB left", 503, "warning", ExitCode.Warning)]
     public async Task Failed_check_fails_all_reports_and_advice_fails_none(
         bool failsBackups, long minFreeBytes, string text, int status, string state, int exitCode)
     {
         using var directory = new TemporaryDirectory();
-        await File.WriteAllTextAsync(directory["file"], string.Empty);
-        string[] backup = failsBackups ? [$"Backup:Url={directory["file", "backups"]}", "Backup:ArchiveLog=false"] : [];
+        await File.WriteAllTextAsync(directory["unwritable-store"], string.Empty);
+        string[] backup = failsBackups ? [$"Backup:Url={directory["unwritable-store", "backups"]}"] : [];
         var server = $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         var builder = TestApplication.CreateBuilder(
             "Development", ["ServerId=n1", server, $"Storage:Directory={directory["data"]}", .. backup]);
@@ -26,6 +26,13 @@ public sealed class HealthAgreementTests
         await using var app = builder.Build();
         app.MapRaft();
         await app.StartAsync();
+        if (failsBackups)
+        {
+            var (opened, _, _) =
+                await HostCommands.RunAsync("archive", "start-empty", "--yes", "--url", $"{app.Urls.Single()}/raft");
+            Assert.Equal(ExitCode.Success, opened);
+        }
+
         await Poll.UntilAsync(async () => (await app.GetAsync("/raft/health/ready")).Status == 200);
 
         var health = await Poll.ReadUntilAsync(() => app.GetAsync("/raft/health"), one => $"{one.Body}".Contains(text));

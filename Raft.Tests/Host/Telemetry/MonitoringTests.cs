@@ -31,7 +31,6 @@ public sealed partial class MonitoringTests
         application.MapPrometheusScrapingEndpoint();
         await application.StartAsync();
         var server = MetricNamesTests.MeasureEverything("monitoring");
-        using var backups = Raft.Backups.BackupSchedule.CreateMeter(static () => TimeSpan.FromHours(1), TimeSpan.FromHours(6));
         string exported;
         try
         {

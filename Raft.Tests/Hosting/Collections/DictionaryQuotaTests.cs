@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Actors.Servers.Health;
 using Raft.Collections;
 using Raft.Collections.Hosting;
 using Raft.Collections.StateMachine;

@@ -18,7 +18,7 @@ env: {}
 # Use block storage, not a shared file system. An empty class is the cluster's default.
 storage: { size: 10Gi, class: "" }
 
-# Scheduled backups and the log archive. Without a URL or a claim there are none.
+# The store of the log archive. Without a URL or a claim, nothing is backed up.
 backup:
   # A bucket, such as s3://my-bucket/kv?region=eu-west-1 or azblob://my-container/kv?account=myaccount.
   url: ""
@@ -27,6 +27,7 @@ backup:
   # The name of a secret whose keys become environment variables: Raft__Backup__EncryptionKey, and credentials such as
   # AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AZURE_STORAGE_CONNECTION_STRING.
   secret: ""
+  # The time between two bases, which are complete copies of a group, and how many such intervals can be restored.
   interval: 6h
   keep: 28
 

@@ -15,7 +15,6 @@ internal static class ClusterEndpoints
     private static readonly HealthCheckKind[] ChecksWithoutNode =
     [
         HealthCheckKind.Handlers, HealthCheckKind.Outbox, HealthCheckKind.Quota, HealthCheckKind.Disk, HealthCheckKind.Archive,
-        HealthCheckKind.Backup,
     ];
 
     // Readiness is first, because a server that is not a member yet fails other checks for that reason.

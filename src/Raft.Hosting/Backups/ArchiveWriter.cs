@@ -9,6 +9,9 @@ internal sealed class ArchiveWriter(Stream output)
 {
     private const int BufferBytes = 256 * 1024;
 
+    // A store that hangs must not prevent a backup to a file.
+    private static readonly StoreThreads FileThreads = new(2);
+
     private readonly ArchiveRecords _records = new();
 
     /// <summary>The number of bytes that have been passed to the stream.</summary>
@@ -18,16 +21,20 @@ internal sealed class ArchiveWriter(Stream output)
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
     public static async Task<T> WriteFileAsync<T>(string path, ObjectCodec codec, Func<ArchiveWriter, Task<T>> write)
     {
-        if (File.Exists(path))
+        if (await FileThreads.RunAsync(() => File.Exists(path), discard: null, CancellationToken.None).ConfigureAwait(false))
         {
             throw new IOException("the file already exists, and a backup never overwrites one; choose another name");
         }
 
         T result = default!;
-        await PartialFile.WriteAsync(path, EncodeAsync, partial => File.Move(partial, path, overwrite: false))
-            .ConfigureAwait(false);
-        DurableDirectory.Sync(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        await PartialFile.WriteAsync(FileThreads, path, EncodeAsync, Publish, CancellationToken.None).ConfigureAwait(false);
         return result;
+
+        void Publish(string partial)
+        {
+            File.Move(partial, path, overwrite: false);
+            DurableDirectory.Sync(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        }
 
         Task EncodeAsync(Stream file) => codec.EncodeAsync(
             file,

@@ -9,13 +9,9 @@ namespace Raft.Backups;
 internal sealed record BackupSettings(
     [property: Setting] string Url,
     [property: Setting(min: "1s")] TimeSpan Interval,
-    [property: Setting(positive: true)] int Keep,
-    ImmutableArray<string> Groups)
+    [property: Setting(positive: true)] int Keep)
 {
     public const string Path = "raft.backup";
-
-    [Setting]
-    public bool ArchiveLog { get; init; }
 
     [Setting(min: "100ms", max: "1h")]
     public TimeSpan ArchiveInterval { get; init; }
@@ -23,28 +19,24 @@ internal sealed record BackupSettings(
     [Setting(min: "100ms", max: "1h")]
     public TimeSpan ArchiveFlushTimeout { get; init; }
 
-    /// <param name="config">The configuration, with this package's reference.conf as a fallback.</param>
-    /// <param name="groups">The names of the process's groups.</param>
-    /// <returns>The settings; null if no URL is set.</returns>
-    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    public static BackupSettings? Read(Config config, IReadOnlyList<string> groups)
+    /// <summary>Checks <c>except-groups</c> against the groups of a server. A client may have only some of them.</summary>
+    /// <exception cref="RaftConfigurationException">It names an unknown group, or all groups.</exception>
+    public static void CheckExceptGroups(Config config, IReadOnlyList<string> groups)
     {
         var excluded = ReadExceptGroups(config);
-        var settings = ReadValues(config) with { Groups = [.. groups.Except(excluded)] };
         RaftSettings.Check(
-            excluded.All(groups.Contains) && !settings.Groups.IsEmpty, $"{Path}.except-groups", string.Join(", ", excluded),
+            excluded.All(groups.Contains) && groups.Except(excluded).Any(), $"{Path}.except-groups", string.Join(", ", excluded),
             $"name some, but not all, of the groups {string.Join(", ", groups)}");
-        return ReadUrl(config) is null ? null : settings;
     }
 
     public static string[] ReadExceptGroups(Config config) => (config.GetString($"{Path}.except-groups") ?? string.Empty)
         .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <summary>Reads the section without its groups, of which a client may have only some.</summary>
+    /// <summary>Reads the section, except for its keys and its list of groups.</summary>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public static BackupSettings ReadValues(Config config)
     {
-        var settings = new BackupSettings(string.Empty, default, default, []);
+        var settings = new BackupSettings(string.Empty, default, default);
         SettingsBinder.Bind(settings, config);
         return settings;
     }

@@ -66,6 +66,11 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
                 areResultsErased = true;
             }
 
+            if (pending == ErasureProgress.AwaitsArchive)
+            {
+                await AskAsync<RaftStatus>(client, new WakeArchiver()).ConfigureAwait(false);
+            }
+
             await Task.Delay(PollInterval, client.Time, cancellationToken).ConfigureAwait(false);
         }
     }

@@ -118,7 +118,11 @@ internal sealed class AdmissionController(
     /// <summary>Creates the next log entry without appending it.</summary>
     public LogEntry NewEntry(
         EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
-        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Timestamp) { Session = session };
+        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Timestamp)
+        {
+            Session = session,
+            ClockOffset = leadership.ClockOffset,
+        };
 
     /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
     public void Propose(ApplyBarrier barrier) =>

@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Leader.Tracking;
 /// clock between the heartbeat's departure and the response's arrival, which bounds it (Cristian, "Probabilistic clock
 /// synchronization", 1989).
 /// </summary>
-internal sealed class ClockComparison(NodeState state, NodeEffects effects, Followers followers, GroupClock group)
+internal sealed class ClockComparison(
+    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers, GroupClock group)
 {
     private readonly Dictionary<ServerId, Sample> _samples = [];
     private readonly LogRateLimiter _logLimiter = new();
@@ -53,7 +54,9 @@ internal sealed class ClockComparison(NodeState state, NodeEffects effects, Foll
         }
 
         group.Set(ComputeBounds());
-        Problem = FindProblem();
+        var own = SampleOwnClock();
+        leadership.ClockOffset = EstimateOffset(own);
+        Problem = FindProblem(own);
         if (Problem is not null && _logLimiter.ShouldLog(state.Now, out _))
         {
             effects.Logger.Warning("{Server} found that {Problem}", state.Name, Problem);
@@ -78,11 +81,35 @@ internal sealed class ClockComparison(NodeState state, NodeEffects effects, Foll
         return new ClockBounds(reachedByQuorum, reachedWithLeader, notPassed, validUntil);
     }
 
-    private string? FindProblem()
+    private Sample SampleOwnClock()
     {
         var before = state.Now;
         var wallClock = state.WallClock().ToUnixTimeMilliseconds();
-        var own = new Sample(state.Self, wallClock - state.Now.TotalMilliseconds, wallClock - before.TotalMilliseconds, before);
+        return new Sample(state.Self, wallClock - state.Now.TotalMilliseconds, wallClock - before.TotalMilliseconds, before);
+    }
+
+    /// <summary>Returns the difference between the majority's time and the leader's timestamps; null if it is unknown.</summary>
+    private long? EstimateOffset(Sample own)
+    {
+        List<Sample> voters = [own, .. _samples.Values];
+        voters.RemoveAll(sample => !state.Configuration.IsVoter(sample.Server));
+        var quorum = state.Configuration.QuorumSize;
+        if (voters.Count < quorum)
+        {
+            return leadership.ClockOffset;
+        }
+
+        // The real time is one that a majority has reached, and that a majority has not passed.
+        var toOffset = state.Now.TotalMilliseconds - leadership.Timestamp;
+        voters.Sort(static (one, other) => other.Lowest.CompareTo(one.Lowest));
+        var lowest = voters[quorum - 1].Lowest + toOffset;
+        voters.Sort(static (one, other) => one.Highest.CompareTo(other.Highest));
+        var highest = voters[quorum - 1].Highest + toOffset;
+        return RealTimeEstimate.Update(leadership.ClockOffset, lowest, highest, own.Lowest + toOffset);
+    }
+
+    private string? FindProblem(Sample own)
+    {
         if (_samples.Values.All(sample => Agree(sample, own)))
         {
             return null;

@@ -19,14 +19,17 @@ internal sealed class LeaderState
     private bool _hasQuorumResponded;
 
     /// <summary>Initializes the leader state for a new term. The next log entry will be the first of that term.</summary>
-    public LeaderState(NodeState state, DateTimeOffset wallClock)
+    /// <param name="state">The node's state.</param>
+    /// <param name="wallClock">The server's wall clock time.</param>
+    /// <param name="snapshotTimestamp">The timestamp of the newest snapshot, which stands in for compacted entries.</param>
+    public LeaderState(NodeState state, DateTimeOffset wallClock, long snapshotTimestamp)
     {
         _state = state;
         Term = state.Term;
         StartedAt = state.Now;
         var log = state.Log;
         var lastTimestamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
-        _clock = new LogClock(wallClock, lastTimestamp, state.Now + state.SkippedTime());
+        _clock = new LogClock(wallClock, Math.Max(lastTimestamp, snapshotTimestamp), state.Now + state.SkippedTime());
         Commitment = new Commitment(state.Configuration.Voters, log.LastIndex + 1, state.CommitIndex);
         Lease = new LeaderLease(state.Self, state.Now);
     }
@@ -67,6 +70,9 @@ internal sealed class LeaderState
 
     /// <summary>The timestamp for an entry that is appended now.</summary>
     public long Timestamp => _clock.Stamp(_state.Now + _state.SkippedTime());
+
+    /// <summary>The <see cref="LogEntry.ClockOffset"/> for an entry that is appended now.</summary>
+    public long? ClockOffset { get; set; }
 
     /// <summary>
     /// Starts the leader's periodic check of its quorum contact, journal and members, which runs at the heartbeat interval.

@@ -82,6 +82,9 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
     /// <summary>The total time that the state machine has spent applying commands since it was created.</summary>
     public TimeSpan ApplyTime { get; init; }
 
+    /// <summary>The <see cref="Command.LogTime"/> of the last applied entry.</summary>
+    public long LogTime { get; init; }
+
     /// <summary>Whether a state is arriving through the log, as the upload of a restore.</summary>
     public bool IsStaging { get; init; }
 }

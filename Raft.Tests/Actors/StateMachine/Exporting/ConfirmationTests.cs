@@ -1,6 +1,4 @@
-using Akka.Event;
 using Raft.Backups;
-using Raft.Backups.Stores;
 using Raft.Simulation.Product;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
@@ -148,30 +146,6 @@ public sealed class ConfirmationTests
 
             Assert.Equal(added, (await RoutineActions.VerifyAsync(group, added)).Source);
         });
-
-    [Fact]
-    public async Task Retention_keeps_the_newest_confirmed_backup_behind_unconfirmed_ones()
-    {
-        List<Archive> archives = [];
-        Run("ledger", async (cluster, service) =>
-        {
-            archives.Add(await Archive.WriteAsync(cluster, [service]));
-            cluster.Kill(N2);
-            cluster.Kill(N3);
-            archives.Add(await Archive.WriteAsync(cluster, [service], allowsStale: true));
-        });
-        using var directory = new TemporaryDirectory();
-        var files = new BackupDirectory(new FolderStore(directory.Path), new Dictionary<string, string>(), NoLogger.Instance);
-        var now = DateTimeOffset.UnixEpoch.AddDays(9);
-        var paths = Enumerable.Range(0, 4).Select(day => directory[files.KeyAt(DateTimeOffset.UnixEpoch.AddDays(day))]).ToList();
-        paths.ForEach(path => File.WriteAllBytes(path, archives[paths.IndexOf(path) / 2].Bytes));
-
-        await files.RefreshAsync(now, default);
-        await files.PruneAsync(keep: 1, default);
-
-        Assert.Equal([paths[1], paths[3]], Directory.GetFiles(directory.Path).Order(StringComparer.Ordinal));
-        Assert.Equal("ledger", files.Doubtful?.Name);
-    }
 
     [Fact]
     [Trait("Category", LongTest.Category)]

@@ -33,7 +33,7 @@ public sealed class SnapshotFramesTests
             chunks.Add(packer.TakeChunk());
         }
 
-        var stored = packer.Describe(9, 2, Configuration.Empty, 0);
+        var stored = packer.Describe(9, 2, Configuration.Empty, 0, timestamp: 0);
         Assert.Equal((chunks.Count, (long)chunks.Sum(static chunk => chunk.Bytes.Length)), (stored.Chunks, stored.Content.Bytes));
         Assert.All(chunks.SkipLast(1), chunk => Assert.Equal(chunkBytes, chunk.Bytes.Length));
         Assert.Equal(Enumerable.Range(1, chunks.Count), chunks.Select(static chunk => chunk.Chunk));

@@ -19,7 +19,7 @@ public sealed class BucketStoreTests(MinioServer minio, AzuriteServer azurite)
 
     [BucketTheory]
     [InlineData("minio", "", "")]
-    [InlineData("minio", "/some/prefix", "&chunked-upload=false&region=eu-west-1")]
+    [InlineData("minio", "/some/prefix", "&region=eu-west-1")]
     [InlineData("azurite", "/some/prefix", "")]
     public async Task Generated_operations_agree_with_the_model(string kind, string prefix, string options)
     {

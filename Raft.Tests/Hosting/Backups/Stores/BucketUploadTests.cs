@@ -58,6 +58,27 @@ public sealed class BucketUploadTests
         await store.PutAsync("object", [1]);
     }
 
+    [Fact]
+    public async Task Search_for_credentials_runs_outside_the_thread_pool()
+    {
+        var isOnPool = true;
+        using var store = Open(new RecordingBucket { OnConnect = () => isOnPool = Thread.CurrentThread.IsThreadPoolThread });
+
+        await store.DeleteAsync("object", default);
+
+        Assert.False(isOnPool);
+    }
+
+    [Fact]
+    public async Task Listing_names_each_entry_once_although_pages_repeat_it()
+    {
+        using var store = Open(new RecordingBucket());
+
+        var listed = await store.ListAsync(string.Empty, default);
+
+        Assert.Equal(["first", "folder", "replaced", "second"], listed.Select(static entry => entry.Name));
+    }
+
     private static BucketStore Open(RecordingBucket bucket) =>
         new(StoreUrl.Parse("url", "s3://bucket/top"), bucket) { PartBytes = 10 };
 
@@ -99,9 +120,15 @@ public sealed class BucketUploadTests
         public Task<Stream?> GetAsync(string path, CancellationToken cancellationToken) => throw new NotSupportedException();
 
         public Task<(IEnumerable<ListedObject> Objects, string? Next)> ListAsync(
-            string prefix, string? page, CancellationToken cancellationToken) => throw new NotSupportedException();
+            string prefix, string? page, CancellationToken cancellationToken)
+        {
+            var name = page ?? "first";
+            ListedObject[] entries =
+                [new($"{prefix}folder/", 0, true), new($"{prefix}replaced", name.Length, false), new(prefix + name, 1, false)];
+            return Task.FromResult<(IEnumerable<ListedObject>, string?)>((entries, page is null ? "second" : null));
+        }
 
-        public Task DeleteAsync(string path, CancellationToken cancellationToken) => throw new NotSupportedException();
+        public Task DeleteAsync(string path, CancellationToken cancellationToken) => Add($"delete {path}");
 
         public void Dispose()
         {

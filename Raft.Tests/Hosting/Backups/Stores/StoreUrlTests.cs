@@ -7,7 +7,7 @@ public sealed class StoreUrlTests
     [Theory]
     [InlineData("s3://bucket", "bucket", "")]
     [InlineData("S3://bucket/a b/c/", "bucket", "a b/c")]
-    [InlineData("s3://bucket/a?region=eu-west-1&endpoint=http%3A%2F%2Fminio%3A9000&chunked-upload=false", "bucket", "a")]
+    [InlineData("s3://bucket/a?region=eu-west-1&endpoint=http%3A%2F%2Fminio%3A9000&path-style=false", "bucket", "a")]
     [InlineData("azblob://container/a?account=name", "container", "a")]
     public void Url_of_a_bucket_is_parsed_and_printed(string text, string bucket, string path)
     {

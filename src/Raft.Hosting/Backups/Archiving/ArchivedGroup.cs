@@ -3,7 +3,7 @@ using Raft.Backups.Stores;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>A group whose log is archived, and what its archiver and its replays share.</summary>
+/// <summary>A group that is archived, and what its archiver and its replays share.</summary>
 /// <param name="System">The actor system of the group's client.</param>
 /// <param name="Backup">The group's client, and its way of backing up.</param>
 /// <param name="Store">The store that holds the archive.</param>
@@ -12,8 +12,11 @@ internal sealed record ArchivedGroup(ActorSystem System, GroupBackup Backup, IOb
 {
     public string Name => Backup.Name;
 
-    /// <summary>The codec with which the <see cref="Store"/> encodes its objects.</summary>
-    public ObjectCodec Codec { get; init; } = ObjectCodec.Unencrypted;
+    /// <summary>
+    /// Whether its log is archived beside the bases. That of a state machine that persists itself is not, because a replay would
+    /// write to wherever the servers' state is.
+    /// </summary>
+    public bool HasLog { get; init; } = true;
 
     public RaftClient Client => Backup.Client;
 
@@ -23,6 +26,25 @@ internal sealed record ArchivedGroup(ActorSystem System, GroupBackup Backup, IOb
 
     public Task<ImmutableArray<TimelineFolder>> ListTimelinesAsync(CancellationToken cancellationToken) =>
         TimelineFolder.ListAsync(Store, Name, cancellationToken);
+
+    /// <summary>Lists the timelines that have objects, with their ends.</summary>
+    /// <param name="isWanted">Selects the timelines by their names.</param>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    public async Task<List<TimelineEnd>> ListEndsAsync(Predicate<Timeline> isWanted, CancellationToken cancellationToken)
+    {
+        var ends = new List<TimelineEnd>();
+        foreach (var folder in await ListTimelinesAsync(cancellationToken).ConfigureAwait(false))
+        {
+            if (isWanted(folder.Timeline) && await folder.FindEndAsync(cancellationToken).ConfigureAwait(false) is { } end)
+            {
+                ends.Add(end);
+            }
+        }
+
+        return ends;
+    }
+
+    public TimelineFolder FolderOf(Timeline timeline) => new(Store, Name, timeline);
 }
 
 /// <summary>The settings of the log archive.</summary>
@@ -47,7 +69,10 @@ internal sealed record ArchiveSettings(TimeSpan Interval, TimeSpan BaseInterval,
 
     /// <summary>
     /// How often an idle group archives an empty entry. That proves that nothing has happened up to then, and that the store
-    /// still accepts writes.
+    /// still accepts writes. It also advances the log time, by which a base becomes due.
     /// </summary>
-    public TimeSpan IdleInterval { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan IdleInterval { get; init; } = TimeSpan.FromTicks(Math.Min(2 * TimeSpan.TicksPerMinute, BaseInterval.Ticks));
+
+    /// <summary>How often a leader checks what it has archived since. A store charges for each request.</summary>
+    public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(40);
 }

@@ -8,7 +8,7 @@ namespace Raft.Backups.Archiving;
 /// <summary>What a replay must know before it applies the first entry.</summary>
 /// <param name="Last">The last entry to apply; the base's own if there is none.</param>
 /// <param name="Skips">The skips of entries up to there.</param>
-internal sealed record ReplayPlan(LogPosition Last, ImmutableArray<SkippedEntry> Skips)
+internal sealed record ReplayPlan(Moment Last, ImmutableArray<SkippedEntry> Skips)
 {
     /// <summary>The newest hash on which the replicas have agreed; null if they were not compared since the base.</summary>
     public RecordedHash? Expected { get; init; }
@@ -20,28 +20,26 @@ internal sealed record ReplayPlan(LogPosition Last, ImmutableArray<SkippedEntry>
     public bool MayIncludeSkipped(long index) => Skips.Any(skip => skip.Index <= index && index < skip.At);
 }
 
-/// <summary>Reads the log of a period from one of its bases to a target, with a few segments in memory at a time.</summary>
-/// <param name="period">The period.</param>
-/// <param name="start">The last entry that the base includes.</param>
-/// <param name="target">The target, which lies in the period.</param>
-internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarget target)
+/// <summary>Reads a range of a timeline's log, with a few segments in memory at a time.</summary>
+/// <param name="folder">The timeline.</param>
+/// <param name="segments">Lists its segments, at least those of the range.</param>
+/// <param name="start">The entry before the range.</param>
+/// <param name="lastIndex">The range's last entry.</param>
+internal sealed class ArchivedLog(
+    TimelineFolder folder, IAsyncEnumerable<StoredSegment> segments, LogPosition start, long lastIndex)
 {
     // Most segments are small, and a store needs tens of milliseconds for each.
     private const int MaxReadsInFlight = 8;
     private const long MaxBytesInFlight = 2 * 1024 * 1024;
 
-    /// <summary>Returns whether an entry is not beyond a target.</summary>
-    public static bool Includes(ArchiveTarget target, LogPosition entry) =>
-        !(entry.Index > target.Index) && !(entry.Timestamp > target.Time?.ToUnixTimeMilliseconds());
-
-    /// <summary>Reads and verifies all entries up to the target, without applying any.</summary>
+    /// <summary>Reads and verifies all entries after a base, without applying any.</summary>
     /// <exception cref="InvalidDataException">A segment is missing, damaged or foreign.</exception>
-    public async Task<ReplayPlan> PlanAsync(CancellationToken cancellationToken)
+    public async Task<ReplayPlan> PlanAsync(StoredBase stored, CancellationToken cancellationToken)
     {
-        var plan = new ReplayPlan(start, []);
+        var plan = new ReplayPlan(stored.Moment, []);
         await foreach (var segment in ReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            plan = plan with { Last = LogPosition.Of(segment.Entries[^1]), Skips = [.. plan.Skips.Union(segment.Skips)] };
+            plan = plan with { Last = Moment.Of(segment.Entries[^1]), Skips = [.. plan.Skips.Union(segment.Skips)] };
             foreach (var entry in segment.Entries.Where(static entry => entry.Kind == EntryKind.CheckResult))
             {
                 plan = WithCheck(plan, (ConsistencyCheck)IntegrityFormat.Decode(entry));
@@ -51,7 +49,7 @@ internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarge
         return plan.Expected is { } expected && plan.MayIncludeSkipped(expected.Index) ? plan with { Expected = null } : plan;
     }
 
-    /// <summary>Enumerates the entries after the base, up to the target, each once.</summary>
+    /// <summary>Enumerates the entries, each once.</summary>
     /// <exception cref="InvalidDataException">A segment is missing, damaged or foreign.</exception>
     public async IAsyncEnumerable<ArchiveSegment> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -59,31 +57,18 @@ internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarge
         await foreach (var segment in ReadSegmentsAsync(cancellationToken).ConfigureAwait(false))
         {
             var overlap = (int)(previous.Index + 1 - segment.Entries[0].Index);
-            var agrees = overlap == 0
-                ? segment.PreviousTerm == previous.Term
-                : LogPosition.Of(segment.Entries[overlap - 1]) == previous;
-            if (!agrees)
+            if (previous != (overlap == 0 ? segment.Previous : LogPosition.Of(segment.Entries[overlap - 1])))
             {
                 throw new InvalidDataException(
-                    $"two objects of timeline {period.Timeline.Name} disagree about entry {previous.Index}, so two copies of the "
+                    $"two objects of timeline {folder.Timeline.Name} disagree about entry {previous.Index}, so two copies of the "
                     + "cluster have written to it");
             }
 
-            var end = segment.Entries.Length;
-            while (end > overlap && !IsWanted(LogPosition.Of(segment.Entries[end - 1])))
-            {
-                end--;
-            }
-
-            if (end > overlap)
-            {
-                previous = LogPosition.Of(segment.Entries[end - 1]);
-                yield return segment with { Entries = segment.Entries[overlap..end] };
-            }
+            var end = (int)Math.Min(segment.Entries.Length, lastIndex + 1 - segment.Entries[0].Index);
+            previous = LogPosition.Of(segment.Entries[end - 1]);
+            yield return segment with { Entries = segment.Entries[overlap..end] };
         }
     }
-
-    private bool IsWanted(LogPosition entry) => entry.Index <= period.Last.Index && Includes(target, entry);
 
     private ReplayPlan WithCheck(ReplayPlan plan, ConsistencyCheck check)
     {
@@ -102,7 +87,7 @@ internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarge
         {
             await foreach (var stored in ListChainAsync(cancellationToken).ConfigureAwait(false))
             {
-                reads.Enqueue((period.Folder.ReadAsync(stored, cancellationToken), stored.Bytes));
+                reads.Enqueue((folder.ReadAsync(stored, cancellationToken), stored.Bytes));
                 while (reads.Count >= MaxReadsInFlight || reads.Sum(static one => one.Bytes) > MaxBytesInFlight)
                 {
                     yield return await reads.Dequeue().Read.ConfigureAwait(false);
@@ -122,24 +107,24 @@ internal sealed class ArchivedLog(Period period, LogPosition start, ArchiveTarge
         }
     }
 
-    /// <summary>Lists the segments that lead from the base to the target.</summary>
+    /// <summary>Lists the segments that lead through the range.</summary>
     private async IAsyncEnumerable<StoredSegment> ListChainAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var reached = start;
-        var segments = period.Folder.ListSegmentsAsync(start, cancellationToken).GetAsyncEnumerator(cancellationToken);
-        await using var disposal = segments.ConfigureAwait(false);
-        while (IsWanted(reached with { Index = reached.Index + 1 }))
+        var reached = start.Index;
+        var listed = segments.GetAsyncEnumerator(cancellationToken);
+        await using var disposal = listed.ConfigureAwait(false);
+        while (reached < lastIndex)
         {
-            if (!await segments.MoveNextAsync().ConfigureAwait(false))
+            if (!await listed.MoveNextAsync().ConfigureAwait(false))
             {
                 throw new InvalidDataException(
-                    $"timeline {period.Timeline.Name} no longer has entry {reached.Index + 1}; it may have expired meanwhile");
+                    $"timeline {folder.Timeline.Name} no longer has entry {reached + 1}; it may have expired meanwhile");
             }
 
-            if (TimelineSurvey.Continues(segments.Current, reached.Index))
+            if (listed.Current.Continues(reached))
             {
-                reached = segments.Current.Last;
-                yield return segments.Current;
+                reached = listed.Current.Last.Index;
+                yield return listed.Current;
             }
         }
     }

@@ -9,47 +9,67 @@ namespace Raft.Backups.Archiving;
 /// leader how far the archive has got, so that the server retains the rest and reports the same lag.
 /// </summary>
 /// <remarks>One task runs its steps. Any thread may call <see cref="Describe"/>.</remarks>
-/// <param name="group">The group.</param>
-/// <param name="server">This process's server of the group.</param>
-internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
+internal sealed class LogArchiver
 {
-    private const string ServerIsDown = "the server does not respond";
-
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan StoreCheckInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan FlushPollInterval = TimeSpan.FromMilliseconds(10);
 
     // A new leader must take over soon, and a new group waits for its archiver before it serves.
     private static readonly TimeSpan ElectionPollInterval = TimeSpan.FromMilliseconds(100);
 
-    // A process that has just started does not know for how long the archive has been behind.
-    private volatile Observation _observed = new(
-        new ArchiveStatus { Lag = TimeSpan.Zero, Problem = "the log archive has not been checked since this process started" },
-        group.Time.GetTimestamp());
+    // Each of these polls lists the store, and a group may wait for days.
+    private static readonly TimeSpan PredecessorPollInterval = TimeSpan.FromSeconds(5);
 
-    // Why this follower could not restore what its last leader has archived.
+    private readonly ArchivedGroup _group;
+    private readonly ServerLog _server;
+    private readonly FollowerCheck _followerCheck;
+    private volatile Observation _observed;
+    private volatile Leadership? _leading;
+
+    // Why this follower's last leader does not archive at all.
     private volatile string? _mismatch;
-    private Leadership? _leading;
+    private volatile bool _isFollowing;
     private bool _isLagKnown;
-    private (string Timeline, long At, bool IsShared)? _storeCheck;
 
-    private TimeProvider Time => group.Time;
+    // The timelines for which the group has waited. Once it serves, an operator has decided about them.
+    private (List<TimelineEnd> Timelines, long ListedAt)? _predecessors;
+
+    /// <param name="group">The group.</param>
+    /// <param name="server">This process's server of the group.</param>
+    public LogArchiver(ArchivedGroup group, IActorRef server)
+    {
+        _group = group;
+        _server = new ServerLog(server, () => _observed!.Status.LastIndex);
+        _followerCheck = new FollowerCheck(group);
+
+        // A process that has just started does not know for how long the archive has been behind.
+        const string Unchecked = "the log archive has not been checked since this process started";
+        _observed = new(new ArchiveStatus { Lag = TimeSpan.Zero, Problem = Unchecked }, group.Time.GetTimestamp());
+    }
+
+    private TimeProvider Time => _group.Time;
+
+    private ArchiveSettings Settings => _group.Settings;
 
     /// <summary>Returns the archive's status. Its lag grows by itself, so a step that hangs cannot hide.</summary>
     public ArchiveStatus Describe()
     {
         var observed = _observed;
-        var lag = observed.Status.Lag!.Value + Time.GetElapsedTime(observed.At);
-        var mismatch = _mismatch;
+        var lag = observed.Status.Lag.GetValueOrDefault() + Time.GetElapsedTime(observed.At);
+        var mismatch = _isFollowing ? _mismatch ?? _followerCheck.Problem : null;
         var problem = mismatch ?? observed.Status.Problem;
-        if (problem is null && lag > group.Settings.MaxLag)
+        if (problem is null && lag > Settings.MaxLag)
         {
             problem = $"the log archive is {(long)lag.TotalSeconds} s behind, and a loss of all servers would cost that: "
-                + (observed.Failure ?? $"{group.Store.Location} is too slow, or the group has no leader");
+                + (observed.Failure ?? $"{_group.Store.Location} is too slow, or the group has no leader");
         }
 
-        return observed.Status with { Lag = lag, Problem = problem, DiffersFromLeader = mismatch is not null };
+        if (_isFollowing && !_followerCheck.HasRun)
+        {
+            problem ??= "this follower has not checked its access to the log archive yet";
+        }
+
+        return observed.Status with { Lag = _group.HasLog ? lag : null, Problem = problem, DiffersFromLeader = mismatch is not null };
     }
 
     /// <summary>Archives until it is cancelled. It never fails.</summary>
@@ -61,7 +81,9 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             var pause = await TryStepAsync(stopping).ConfigureAwait(false) - Time.GetElapsedTime(startedAt);
             if (pause > TimeSpan.Zero)
             {
-                await Time.DelayAsync(pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                var isWakeable = _observed.Failure is null;
+                var woken = isWakeable ? _server.WhenWoken(_group.Client.Environment) : new TaskCompletionSource().Task;
+                await woken.WaitAsync(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -78,74 +100,47 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     /// <exception cref="IOException">Those writes cannot be restored from the archive. The message says why.</exception>
     public async Task FlushAsync(CancellationToken timeout)
     {
-        var log = await ReadAsync(after: null, maxBytes: 0, timeout).ConfigureAwait(false);
-        if (log is null && _leading is not null)
-        {
-            throw new IOException(ServerIsDown);
-        }
+        var log = _leading is null
+            ? await _server.TryReadAsync(after: null, maxBytes: 0, timeout).ConfigureAwait(false)
+            : await _server.ReadAsync(after: null, maxBytes: 0, timeout).ConfigureAwait(false);
 
         // A leader whose followers have stopped first has stepped down, but its applied entries are still committed.
-        if (log is null || log.IsAwaitingRestore || !log.IsLastLeader)
+        if (log is null || log.IsAwaitingRestore || !log.IsLastLeader || !_group.HasLog)
         {
             return;
-        }
-
-        var status = _observed.Status;
-        if (status.Timeline is { } name && status.LastIndex >= log.LastAcknowledged && Timeline.TryParse(name) is { } timeline)
-        {
-            // A store that was emptied, or a share that was unmounted, still accepts segments.
-            await RequireBaseAsync(new TimelineFolder(group.Store, group.Name, timeline), timeout).ConfigureAwait(false);
-            return;
-        }
-
-        var end = _leading?.Term == log.Term
-            ? new TimelineEnd(_leading.Folder, _leading.LastIndex, _leading.LastTimestamp)
-            : await FindContinuableAsync(log, timeout).ConfigureAwait(false);
-        if (end is null)
-        {
-            throw new IOException($"{group.Store.Location} has no timeline to continue, and a new one would need a base");
         }
 
         // Clients may go on writing, so the first read sets the goal.
-        await WriteUpToAsync(end, log.LastAcknowledged, timeout).ConfigureAwait(false);
-        await RequireBaseAsync(end.Folder, timeout).ConfigureAwait(false);
-    }
+        var status = _observed.Status;
+        var folder = status is { Timeline: { } name } && status.LastIndex >= log.LastAcknowledged
+            ? _group.FolderOf(Timeline.Parse(name))
+            : await WriteUpToAsync(log, timeout).ConfigureAwait(false);
 
-    private static async Task RequireBaseAsync(TimelineFolder folder, CancellationToken timeout)
-    {
-        if ((await folder.ListBasesAsync(timeout).ConfigureAwait(false)).IsEmpty)
+        // A store that was emptied, or a share that was unmounted, still accepts segments.
+        if ((await folder.ListAsync(timeout).ConfigureAwait(false)).Bases.IsEmpty)
         {
             throw new IOException($"the timeline {folder.Timeline.Name} has no base");
         }
     }
 
-    private static Task WriteSegmentAsync(TimelineFolder folder, AppliedEntries log, CancellationToken stopping)
+    private async Task<TimelineFolder> WriteUpToAsync(AppliedEntries goal, CancellationToken timeout)
     {
-        var skips = log.Skips.RemoveAll(skip => skip.At < log.Entries[0].Index);
-        return folder.WriteAsync(new ArchiveSegment(log.PreviousTerm!.Value, log.Entries, skips), stopping);
-    }
-
-    private async Task WriteUpToAsync(TimelineEnd end, long goal, CancellationToken timeout)
-    {
-        var lastIndex = end.Index;
-        while (lastIndex < goal)
+        var writer = _leading?.Term == goal.Term ? _leading.Writer : null;
+        writer ??= (await FindContinuableAsync(goal, timeout).ConfigureAwait(false)).Writer
+            ?? throw new IOException($"{_group.Store.Location} has no timeline to continue, and a new one would need a base");
+        while (writer.LastIndex < goal.LastAcknowledged)
         {
-            var log = await ReadAsync(lastIndex, group.Settings.SegmentBytes, timeout).ConfigureAwait(false)
-                ?? throw new IOException(ServerIsDown);
+            var log = await _server.ReadAsync(writer.LastIndex, Settings.SegmentBytes, timeout).ConfigureAwait(false);
             if (log.PreviousTerm is null)
             {
-                throw new IOException($"the log after index {lastIndex} was compacted before it could be archived");
+                throw new IOException($"the log after index {writer.LastIndex} was compacted before it could be archived");
             }
 
-            if (log.Entries.IsEmpty)
-            {
-                await Time.DelayAsync(FlushPollInterval, timeout).ConfigureAwait(false);
-                continue;
-            }
-
-            await WriteSegmentAsync(end.Folder, log, timeout).ConfigureAwait(false);
-            lastIndex = log.Entries[^1].Index;
+            var step = log.Entries.IsEmpty ? Time.DelayAsync(FlushPollInterval, timeout) : writer.WriteAsync(log, timeout);
+            await step.ConfigureAwait(false);
         }
+
+        return writer.Folder;
     }
 
     /// <summary>Runs one step, and returns the time from its start to that of the next.</summary>
@@ -155,6 +150,11 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         {
             return await StepAsync(stopping).ConfigureAwait(false);
         }
+        catch (TimelineLostException)
+        {
+            // The leadership has ended during the takeover.
+            return ElectionPollInterval;
+        }
         catch (Exception failure)
         {
             // Whatever has failed, archiving must go on. The lag and the health check report it.
@@ -163,66 +163,51 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
                 Report(failure.Message);
             }
 
-            return group.Settings.Interval;
+            return Settings.Interval < Settings.CheckInterval ? Settings.Interval : Settings.CheckInterval;
         }
     }
 
     private async Task<TimeSpan> StepAsync(CancellationToken stopping)
     {
         var readAt = Time.GetTimestamp();
-        var log = await ReadAsync(_leading?.LastIndex, group.Settings.SegmentBytes, stopping).ConfigureAwait(false);
+        var after = _group.HasLog ? _leading?.Writer.LastIndex : null;
+        var log = await _server.TryReadAsync(after, Settings.SegmentBytes, stopping).ConfigureAwait(false);
         if (log is null)
         {
             return ElectionPollInterval;
         }
 
-        if (_leading is { } leading && log.IsLeader && log.Term == leading.Term)
+        if (_leading is { } leading)
         {
-            if (log.PreviousTerm is not null)
+            var isLeading = log.IsLeader && log.Term == leading.Term;
+            var hasGap = after is not null && log.PreviousTerm is null;
+            if (isLeading && !hasGap && !leading.Maintenance.Coverage.IsForeign)
             {
                 return await ContinueAsync(leading, log, readAt, stopping).ConfigureAwait(false);
             }
 
-            group.Log.Warning(
-                "The log archive of {Group} has a gap after index {Index}, because the log was compacted before it could be "
-                + "archived. It continues with a new base",
-                group.Name, leading.LastIndex);
-        }
-
-        if (_leading is { } ended)
-        {
             _leading = null;
-            await ended.Maintenance.StopAsync().ConfigureAwait(false);
+            await leading.Maintenance.StopAsync().ConfigureAwait(false);
+            if (isLeading)
+            {
+                Lead(leading.Maintenance.Coverage.IsForeign ? BeginTimeline(log, isFirst: false) : SkipGap(leading.Writer, log), log);
+                return TimeSpan.Zero;
+            }
         }
 
+        _isFollowing = !log.IsLeader && (_isFollowing || log.LeaderAddress is not null);
         if (!log.IsLeader)
         {
             return await FollowAsync(log, stopping).ConfigureAwait(false);
         }
 
-        _mismatch = null;
         if (log.IsAwaitingRestore)
         {
             return await OpenUnlessSuccessorAsync(log, stopping).ConfigureAwait(false);
         }
 
-        _leading = await TakeOverAsync(log, stopping).ConfigureAwait(false);
+        await TakeOverAsync(log, stopping).ConfigureAwait(false);
         return TimeSpan.Zero;
-    }
-
-    /// <summary>Asks the server for its log, and returns null if it is down. The readiness check reports that.</summary>
-    private async Task<AppliedEntries?> ReadAsync(long? after, int maxBytes, CancellationToken stopping)
-    {
-        // The archive's last entry stays in the log too, because the next leader compares the two.
-        var request = new ReadAppliedEntries(_observed.Status.LastIndex - 1) { After = after, MaxBytes = maxBytes };
-        try
-        {
-            return await server.AskRemoteAsync(request, RequestTimeout, stopping).ConfigureAwait(false) as AppliedEntries;
-        }
-        catch (AskTimeoutException)
-        {
-            return null;
-        }
     }
 
     private async Task<TimeSpan> FollowAsync(AppliedEntries log, CancellationToken stopping)
@@ -236,13 +221,14 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         var request = new AddressedRequest(leader, new GetStatus());
         try
         {
-            var response = await group.Client.Actor.AskRemoteAsync(request, PeerTimeout, stopping).ConfigureAwait(false);
-            if (response is RaftStatus { Role: RaftRole.Leader, Archive: { Lag: not null } status })
+            var response = await _group.Client.Actor.AskRemoteAsync(request, PeerTimeout, stopping).ConfigureAwait(false);
+            if (response is RaftStatus { Role: RaftRole.Leader, Archive: { NotArchived: null } status })
             {
-                _mismatch = FindMismatch(status);
+                _mismatch = null;
                 _observed = new Observation(status, askedAt);
                 _isLagKnown = status.Problem is null || _isLagKnown;
-                await CheckStoreAsync(status, stopping).ConfigureAwait(false);
+                _predecessors = status.Timeline is null ? _predecessors : null;
+                _followerCheck.StartIfDue(log.Term, status, stopping);
             }
             else if (response is RaftStatus { Role: RaftRole.Leader } other)
             {
@@ -257,79 +243,38 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         return log.IsAwaitingRestore ? ElectionPollInterval : PeerTimeout;
     }
 
-    /// <summary>Returns why this follower could not restore what the leader archives; null if it knows of no reason.</summary>
-    private string? FindMismatch(ArchiveStatus leaders)
-    {
-        if (leaders.Timeline is null)
-        {
-            return null;
-        }
-
-        if (_storeCheck is { IsShared: false } check && check.Timeline == leaders.Timeline)
-        {
-            return $"the leader's archive is not in {group.Store.Location}; all servers need the same store";
-        }
-
-        if (group.Codec.CanRead(leaders.KeyId))
-        {
-            return null;
-        }
-
-        var encryption = leaders.KeyId is { } id ? $"encrypted with the key of ID {id}" : "not encrypted";
-        return $"the leader's archive is {encryption}, so a follower cannot read it; all servers need the same encryption keys";
-    }
-
-    /// <summary>Checks now and then that this follower's store has what the leader says that it has archived.</summary>
-    private async Task CheckStoreAsync(ArchiveStatus leaders, CancellationToken stopping)
-    {
-        if (leaders.Timeline is not { } name || Timeline.TryParse(name) is not { } timeline
-            || (_storeCheck is { } check && check.Timeline == name && Time.GetElapsedTime(check.At) < StoreCheckInterval))
-        {
-            return;
-        }
-
-        var folder = new TimelineFolder(group.Store, group.Name, timeline);
-        try
-        {
-            var isShared = await folder.FindLastSegmentAsync(stopping).ConfigureAwait(false) is { } last
-                ? last.Last.Index >= leaders.LastIndex
-                : !(await folder.ListBasesAsync(stopping).ConfigureAwait(false)).IsEmpty;
-            _storeCheck = (name, Time.GetTimestamp(), isShared);
-        }
-        catch (IOException)
-        {
-            // A store that fails proves nothing, and the leader reports its own failures.
-            _storeCheck = (name, Time.GetTimestamp(), IsShared: true);
-        }
-    }
-
     /// <summary>Lets a new group serve, unless the store has the archive of an earlier group of its name.</summary>
     private async Task<TimeSpan> OpenUnlessSuccessorAsync(AppliedEntries log, CancellationToken stopping)
     {
         const string Waits = "the group is new, and refuses requests";
-        const string StartEmpty = "'raftctl archive start-empty' (docs/operations/archive.md)";
+        const string StartEmpty = "'raftctl archive start-empty' (docs/operations/backup.md)";
         string problem;
         try
         {
-            var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
-            if (timelines.All(folder => folder.Timeline.Group == log.Group))
+            if (_predecessors is not { Timelines: [_, ..] } known || Time.GetElapsedTime(known.ListedAt) >= PredecessorPollInterval)
             {
-                await group.Backup.OpenAsync(log.Group, RequestTimeout, stopping).ConfigureAwait(false);
+                var others = await _group.ListEndsAsync(timeline => timeline.Group != log.Group, stopping).ConfigureAwait(false);
+                _predecessors = (others, Time.GetTimestamp());
+            }
+
+            if (_predecessors.Value.Timelines.Count == 0)
+            {
+                await _group.Backup.OpenAsync(log.Group, ServerLog.RequestTimeout, stopping).ConfigureAwait(false);
                 return TimeSpan.Zero;
             }
 
-            problem = $"{Waits}, because {group.Store.Location} has the log archive of its predecessor. Run 'raftctl archive "
+            problem = $"{Waits}, because {_group.Store.Location} has the log archive of its predecessor. Run 'raftctl archive "
                 + $"restore --latest', or {StartEmpty}";
         }
         catch (IOException failure)
         {
-            problem = $"{Waits} until it knows whether it replaces a lost one, but {group.Store.Location} cannot be listed: "
+            problem = $"{Waits} until it knows whether it replaces a lost one, but {_group.Store.Location} cannot be listed: "
                 + $"{failure.Message.TrimEnd('.')}. Fix that, or run {StartEmpty}";
         }
 
         if (problem != _observed.Status.Problem)
         {
-            group.Log.Warning("Group {Group} waits for an operator: {Reason}", group.Name, problem);
+            _group.Log.Warning("Group {Group} waits for an operator: {Reason}", _group.Name, problem);
         }
 
         _observed = new Observation(new ArchiveStatus { Lag = TimeSpan.Zero, Problem = problem }, Time.GetTimestamp());
@@ -337,111 +282,107 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     }
 
     /// <summary>Continues a timeline if there is one to continue, or else begins one.</summary>
-    private async Task<Leadership> TakeOverAsync(AppliedEntries log, CancellationToken stopping)
+    private async Task TakeOverAsync(AppliedEntries log, CancellationToken stopping)
     {
-        if (await FindContinuableAsync(log, stopping).ConfigureAwait(false) is { } continued)
+        foreach (var predecessor in _predecessors?.Timelines ?? [])
         {
-            // Checking the whole timeline takes a while, and the previous leader has found it whole.
-            var wasWhole = _observed.Status.Timeline == continued.Folder.Timeline.Name;
-            return Lead(continued, wasWhole ? _observed.Status.FromTimestamp : null);
+            await predecessor.Folder.CloseAsync(stopping).ConfigureAwait(false);
         }
 
-        var timeline = Timeline.Create(log.Group, log.Term, Time.GetUtcNow(), group.Client.Environment.NewId());
-        group.Log.Info("Began the timeline {Timeline} in the log archive of {Group}", timeline.Name, group.Name);
-        var begun = new TimelineFolder(group.Store, group.Name, timeline);
-        return Lead(new TimelineEnd(begun, log.LastApplied, Timestamp: 0), restorableFrom: null);
+        _predecessors = null;
+        var (writer, isFirst) = await FindContinuableAsync(log, stopping).ConfigureAwait(false);
 
-        Leadership Lead(TimelineEnd end, long? restorableFrom)
-        {
-            _observed = _observed with { Status = _observed.Status with { LastIndex = end.Index } };
-            var maintenance = new TimelineMaintenance(group, end.Folder, log.Term, () => _observed.Status.LastIndex ?? 0);
-            maintenance.Start(restorableFrom);
-            return new Leadership(log.Term, end.Folder, maintenance)
-            {
-                LastIndex = end.Index,
-                LastTimestamp = end.Timestamp,
-                WrittenAt = Time.GetTimestamp(),
-            };
-        }
+        // Checking the whole timeline takes a while, and the previous leader has found it whole.
+        var previous = _observed.Status;
+        var wasWhole = previous.Problem is null && previous.Timeline == writer?.Folder.Timeline.Name;
+        var inherited = new TimelineCoverage(StoredBase.TryParse(previous.Base ?? string.Empty), previous.FromTimestamp);
+        Lead(writer ?? BeginTimeline(log, isFirst), log, wasWhole ? inherited with { Rivals = [] } : null);
     }
 
-    /// <summary>Returns the newest timeline whose last entry is in this server's log; null if there is none.</summary>
-    private async Task<TimelineEnd?> FindContinuableAsync(AppliedEntries log, CancellationToken stopping)
+    /// <summary>Returns a writer for the timeline that continues this log, if any, and whether its history has no timeline.</summary>
+    private async Task<(SegmentWriter? Writer, bool IsFirst)> FindContinuableAsync(AppliedEntries log, CancellationToken stopping)
     {
-        var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
-
         // After a forced recovery, the abandoned servers may still be running, and writing to their timeline.
-        var own = timelines.RemoveAll(
-            one => one.Timeline.Group != log.Group || one.Timeline.Recoveries != Timeline.RecoveriesOf(log.Term));
-        foreach (var folder in Enumerable.Reverse(own))
+        var recoveries = Timeline.RecoveriesOf(log.Term);
+        var ends = await _group.ListEndsAsync(one => one.Group == log.Group && one.Recoveries == recoveries, stopping)
+            .ConfigureAwait(false);
+        var judged = new List<(TimelineEnd, EntryOrigin)>();
+        foreach (var end in ends)
         {
-            if (await folder.FindLastSegmentAsync(stopping).ConfigureAwait(false) is { } last
-                && await HasEntryAsync(last.Last, stopping).ConfigureAwait(false)
-                && await CanReadAsync(folder, last, stopping).ConfigureAwait(false))
-            {
-                return new TimelineEnd(folder, last.Last.Index, last.Last.Timestamp);
-            }
+            var origin = await _server.FindOriginAsync(end.Last, log.Term, stopping).ConfigureAwait(false);
+            judged.Add((end, origin ?? throw new TimelineLostException(isForeign: false)));
         }
 
-        return null;
+        return TimelineChoice.ToContinue(judged) is { } continued
+            ? (new SegmentWriter(continued.Folder, continued.Last.Index, continued.Last), false)
+            : (null, ends.Count == 0);
     }
 
-    /// <summary>
-    /// Returns whether this server has applied exactly that entry. Index and term do not prove it: volumes that were rolled back
-    /// together elect leaders of the same terms again.
-    /// </summary>
-    private async Task<bool> HasEntryAsync(LogPosition position, CancellationToken stopping)
+    private SegmentWriter BeginTimeline(AppliedEntries log, bool isFirst)
     {
-        var log = await ReadAsync(position.Index - 1, maxBytes: 0, stopping).ConfigureAwait(false)
-            ?? throw new IOException(ServerIsDown);
-        return log.Entries is [var entry, ..] && LogPosition.Of(entry) == position;
+        var timeline = Timeline.Create(log.Group, log.Term, isFirst ? 0 : (uint)_group.Client.Environment.NewId() | 1);
+        _group.Log.Info("Began the timeline {Timeline} in the log archive of {Group}", timeline.Name, _group.Name);
+        if (!isFirst)
+        {
+            _group.Log.Warning(
+                "The log archive of {Group} has entries that the group's log may lack, so the group has left that timeline. Its "
+                + "volumes were rolled back, or a copy of the cluster uses {Store}",
+                _group.Name, _group.Store.Location);
+        }
+
+        return new SegmentWriter(_group.FolderOf(timeline), log.LastApplied, previous: default);
     }
 
-    /// <summary>The previous leader may have had another key. This server could then not restore what it would report.</summary>
-    private async Task<bool> CanReadAsync(TimelineFolder folder, StoredSegment segment, CancellationToken stopping)
+    private SegmentWriter SkipGap(SegmentWriter writer, AppliedEntries log)
     {
-        try
-        {
-            await folder.ReadAsync(segment, stopping).ConfigureAwait(false);
-            return true;
-        }
-        catch (InvalidDataException invalid)
-        {
-            group.Log.Warning("Failed to continue the log archive of {Group}: {Reason}", group.Name, invalid.Message);
-            return false;
-        }
+        _group.Log.Warning(
+            "The log archive of {Group} has a gap after index {Index}, because the log was compacted before it could be "
+            + "archived. It continues with a new base",
+            _group.Name, writer.LastIndex);
+        return new SegmentWriter(writer.Folder, log.LastApplied, previous: default);
+    }
+
+    private void Lead(SegmentWriter writer, AppliedEntries log, TimelineCoverage? inherited = null)
+    {
+        var leading = new Leadership(log.Term, writer) { Log = log, WrittenAt = Time.GetTimestamp() };
+        leading.Maintenance = new TimelineMaintenance(
+            _group, writer.Folder, _server, log.Term, () => (_group.HasLog ? writer.LastIndex : 0, leading.Log));
+        leading.Maintenance.Start(inherited ?? new TimelineCoverage(null, 0));
+        _leading = leading;
+        _observed = _observed with { Status = DescribeProgress(leading, leading.Maintenance.Coverage) };
     }
 
     private async Task<TimeSpan> ContinueAsync(Leadership leading, AppliedEntries log, long readAt, CancellationToken stopping)
     {
+        var writer = leading.Writer;
+        leading.Log = log;
         if (!log.Entries.IsEmpty)
         {
-            await WriteSegmentAsync(leading.Folder, log, stopping).ConfigureAwait(false);
-            leading.LastIndex = log.Entries[^1].Index;
-            leading.LastTimestamp = log.Entries[^1].Timestamp;
+            await writer.WriteAsync(log, stopping).ConfigureAwait(false);
             leading.WrittenAt = readAt;
         }
-        else if (leading.LastIndex < log.LastApplied)
+        else if (_group.HasLog && writer.LastIndex < log.LastApplied)
         {
-            throw new IOException($"the server cannot read entry {leading.LastIndex + 1} from its journal");
+            throw new IOException($"the server cannot read entry {writer.LastIndex + 1} from its journal");
         }
-        else if (Time.GetElapsedTime(leading.WrittenAt) >= group.Settings.IdleInterval)
+        else if (Time.GetElapsedTime(leading.WrittenAt) >= Settings.IdleInterval)
         {
             // If the leader refuses the entry, as one with a full log does, the archive is still complete.
-            group.Client.Actor.Tell(new ApplyBarrier(), ActorRefs.Nobody);
+            _group.Client.Actor.Tell(new ApplyBarrier(), ActorRefs.Nobody);
             leading.WrittenAt = readAt;
         }
 
         var coverage = leading.Maintenance.Coverage;
         Observe(leading, coverage, new AppliedMark(log.LastApplied, readAt, log.Staleness));
-        if (leading.LastIndex < log.LastApplied)
+        if (leading.LastIndex(_group) < log.LastApplied)
         {
             return TimeSpan.Zero;
         }
 
-        // The status reports a missing base until the next step.
-        var awaitsBase = coverage is { RestorableFrom: null, Failure: null } && log.Entries.IsEmpty;
-        return awaitsBase ? ElectionPollInterval : group.Settings.Interval;
+        // The status shows the maintenance's results only at the next step.
+        var awaitsBase = coverage.Failure is null && log.Entries.IsEmpty
+            && (coverage.Base is not { } newest || newest.Build != log.Build || newest.Last.Index <= log.BaseRequest.BaseAfter);
+        return awaitsBase ? ElectionPollInterval : Settings.Interval;
     }
 
     /// <summary>
@@ -452,21 +393,20 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     {
         if (_observed.Failure is not null)
         {
-            group.Log.Info("Resumed archiving the log of {Group}", group.Name);
+            _group.Log.Info("Resumed archiving the log of {Group}", _group.Name);
         }
 
-        var status = _observed.Status with { LastIndex = leading.LastIndex, Timeline = null };
-        if (coverage.RestorableFrom is not { } from)
+        var status = DescribeProgress(leading, coverage);
+        if (coverage.Base is null)
         {
-            var problem = coverage.Failure ?? "the log archive has no base from which the latest writes can be restored yet";
-            _observed = new Observation(status with { Problem = problem }, _observed.At);
+            _observed = new Observation(status, _observed.At);
             return;
         }
 
         var completeAt = _observed.At;
-        var goal = leading.LastIndex >= applied.Index ? applied : leading.Goal ?? applied;
+        var goal = status.LastIndex >= applied.Index ? applied : leading.Goal ?? applied;
         leading.Goal = goal;
-        if (leading.LastIndex >= goal.Index)
+        if (status.LastIndex >= goal.Index)
         {
             completeAt = goal.At;
             status = status with { Lag = goal.Staleness };
@@ -474,22 +414,65 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
             _isLagKnown = true;
         }
 
-        status = status with
+        var problem = status.Problem ?? (_isLagKnown ? null : "the log archive is catching up after a restart");
+        _observed = new Observation(status with { Problem = problem }, completeAt);
+    }
+
+    private ArchiveStatus DescribeProgress(Leadership leading, TimelineCoverage coverage)
+    {
+        var newest = coverage.Base;
+        var last = leading.Writer.Last;
+        var isBaseLast = newest?.Last.Index >= leading.Writer.LastIndex || !_group.HasLog;
+        var to = isBaseLast ? newest?.Time : last?.End.UnixMilliseconds;
+        return _observed.Status with
         {
-            Timeline = leading.Folder.Timeline.Name,
-            KeyId = group.Codec.KeyId,
-            FromTimestamp = from,
-            ToTimestamp = Math.Max(leading.LastTimestamp, coverage.RestorableTo),
-            Problem = coverage.Failure ?? (_isLagKnown ? null : "the log archive is catching up after a restart"),
+            LastIndex = leading.LastIndex(_group),
+            Timeline = leading.Writer.Folder.Timeline.Name,
+            Base = newest?.Name,
+            Segment = last?.Name,
+            FromTimestamp = newest is null ? 0 : coverage.From,
+            ToTimestamp = newest is null ? 0 : to ?? _observed.Status.ToTimestamp,
+            Failure = coverage.Failure,
+            Problem = FindProblem(leading.Log, coverage),
         };
-        _observed = new Observation(status, completeAt);
+    }
+
+    private string? FindProblem(AppliedEntries log, TimelineCoverage coverage)
+    {
+        if (coverage.Failure is not null)
+        {
+            return coverage.Failure;
+        }
+
+        if (coverage.Base is not { } newest || coverage.Rivals is not { } rivals
+            || (log.BaseRequest.IsRepair && newest.Last.Index <= log.BaseRequest.BaseAfter))
+        {
+            return "the log archive has no base from which the latest writes are known to be restorable yet";
+        }
+
+        if (newest.Build != log.Build)
+        {
+            return "the log archive has no base from this release yet, which may be unable to replay an earlier one's commands";
+        }
+
+        if (!_group.HasLog && log.LogTime - newest.LogTime > (2 * Settings.BaseInterval + Settings.MaxLag).TotalMilliseconds)
+        {
+            return $"the newest base is from {newest.Moment}, and the next one is overdue";
+        }
+
+        return rivals is [var rival, ..]
+            ? $"the store has another open timeline, {rival}, so a restore could not tell which is wanted, and nothing expires. "
+                + "It is from a forced recovery, from another cluster with this URL, or has writes that rolled-back volumes have "
+                + $"lost (docs/operations/backup.md, Timelines). If it is not wanted, run 'raftctl archive close --group "
+                + $"{_group.Name} --timeline {rival.Timeline.Name}'"
+            : null;
     }
 
     private void Report(string failure)
     {
         if (_observed.Failure is null)
         {
-            group.Log.Warning("Failed to archive the log of {Group}, and keeps trying: {Reason}", group.Name, failure);
+            _group.Log.Warning("Failed to archive the log of {Group}, and keeps trying: {Reason}", _group.Name, failure);
         }
 
         var problem = _isLagKnown ? _observed.Status.Problem : $"the log cannot be archived: {failure}";
@@ -502,15 +485,31 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
     /// <summary>An index that the server had applied at a timestamp, with its <see cref="AppliedEntries.Staleness"/>.</summary>
     private sealed record AppliedMark(long Index, long At, TimeSpan Staleness);
 
-    /// <summary>A timeline, with the index and the timestamp of the entry after which it continues.</summary>
-    private sealed record TimelineEnd(TimelineFolder Folder, long Index, long Timestamp);
+    /// <summary>Appends segments to a timeline. One task writes, and any thread may read <see cref="LastIndex"/>.</summary>
+    /// <param name="folder">The timeline.</param>
+    /// <param name="startIndex">The index after which it continues.</param>
+    /// <param name="previous">The entry at that index; the default if the timeline does not have it.</param>
+    private sealed class SegmentWriter(TimelineFolder folder, long startIndex, LogPosition previous)
+    {
+        private volatile StoredSegment? _last;
+
+        public TimelineFolder Folder => folder;
+
+        public StoredSegment? Last => _last;
+
+        public long LastIndex => _last?.Last.Index ?? startIndex;
+
+        public async Task WriteAsync(AppliedEntries log, CancellationToken stopping) =>
+            _last = await folder.WriteAsync(ArchiveSegment.Cut(_last?.Last ?? previous, log), stopping).ConfigureAwait(false);
+    }
 
     /// <summary>The timeline that this server writes in one term.</summary>
-    private sealed record Leadership(long Term, TimelineFolder Folder, TimelineMaintenance Maintenance)
+    private sealed record Leadership(long Term, SegmentWriter Writer)
     {
-        public long LastIndex { get; set; }
+        public TimelineMaintenance Maintenance { get; set; } = null!;
 
-        public long LastTimestamp { get; set; }
+        /// <summary>The log as of the last step, without its entries, which would stay in memory.</summary>
+        public required AppliedEntries Log { get; set => field = value with { Entries = [] }; }
 
         public long WrittenAt { get; set; }
 
@@ -519,5 +518,8 @@ internal sealed class LogArchiver(ArchivedGroup group, IActorRef server)
         /// the time at which the server had applied that index.
         /// </summary>
         public AppliedMark? Goal { get; set; }
+
+        /// <summary>Returns the last index that the archive no longer needs from the log.</summary>
+        public long LastIndex(ArchivedGroup group) => group.HasLog ? Writer.LastIndex : Log.LastApplied;
     }
 }

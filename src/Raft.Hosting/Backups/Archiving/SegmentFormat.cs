@@ -1,14 +1,36 @@
 using System.Buffers.Binary;
+using Raft.Actors.Node.Archiving;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Backups.Archiving;
 
 /// <summary>The content of a <see cref="StoredSegment"/>.</summary>
-/// <param name="PreviousTerm">The term of the entry before the first, which links the segment to its predecessor.</param>
+/// <param name="Previous">The entry before the first, which links the segment to its predecessor; the default after a gap.</param>
 /// <param name="Entries">At least one entry.</param>
 /// <param name="Skips">The skips that were committed when it was written. A skip follows its target, perhaps by hours.</param>
-internal sealed record ArchiveSegment(long PreviousTerm, ImmutableArray<LogEntry> Entries, ImmutableArray<SkippedEntry> Skips);
+internal sealed record ArchiveSegment(LogPosition Previous, ImmutableArray<LogEntry> Entries, ImmutableArray<SkippedEntry> Skips)
+{
+    /// <summary>Returns the next segment of a log, which has as many of the entries as share a term and an hour.</summary>
+    public static ArchiveSegment Cut(LogPosition previous, AppliedEntries log)
+    {
+        var first = log.Entries[0];
+        var hour = first.Timestamp / TimeSpan.MillisecondsPerHour;
+        var entries = log.Entries
+            .TakeWhile(entry => entry.Term == first.Term && entry.Timestamp / TimeSpan.MillisecondsPerHour == hour)
+            .ToArray();
+
+        // A new leader appends entries before it has heard its followers' clocks. Its first offset holds for those too.
+        var offset = log.Entries.FirstOrDefault(entry => entry.Term == first.Term && entry.ClockOffset is not null)?.ClockOffset
+            ?? (first.Term == log.Term ? log.ClockOffset : null);
+        for (var i = 0; i < entries.Length && entries[i].ClockOffset is null; i++)
+        {
+            entries[i] = entries[i] with { ClockOffset = offset };
+        }
+
+        return new(previous, [.. entries], log.Skips.RemoveAll(skip => skip.At < first.Index));
+    }
+}
 
 /// <summary>
 /// The format of a segment: a header block with its key, and then blocks of entries. A block is its length, a version, its
@@ -20,7 +42,7 @@ internal sealed record ArchiveSegment(long PreviousTerm, ImmutableArray<LogEntry
 /// </remarks>
 internal static class SegmentFormat
 {
-    private const byte Version = 2;
+    private const byte Version = 3;
     private const int MinimumSkipSize = 3;
     private const int BlockBytes = 60 * 1024;
 
@@ -38,13 +60,22 @@ internal static class SegmentFormat
         }
     }
 
-    /// <summary>Reads a segment, and returns it with the key under which it was written.</summary>
-    /// <exception cref="InvalidDataException">It is damaged, or has another format.</exception>
-    public static async Task<(string Key, ArchiveSegment Segment)> ReadAsync(Stream input, CancellationToken cancellationToken)
+    /// <exception cref="InvalidDataException">The object was renamed, or copied from another folder.</exception>
+    public static void RequireKey(string written, string expected)
+    {
+        if (written != expected)
+        {
+            throw new InvalidDataException($"it does not belong here, because it was written as {written}");
+        }
+    }
+
+    /// <exception cref="InvalidDataException">It is damaged, has another format, or was written under another key.</exception>
+    public static async Task<ArchiveSegment> ReadAsync(Stream input, string key, CancellationToken cancellationToken)
     {
         try
         {
             var header = DecodeHeader(await ReadBlockAsync(input, cancellationToken).ConfigureAwait(false));
+            RequireKey(header.Key, key);
             var entries = ImmutableArray.CreateBuilder<LogEntry>();
             while (entries.Count < header.EntryCount)
             {
@@ -63,7 +94,7 @@ internal static class SegmentFormat
                 throw new InvalidDataException("it has further bytes after its end");
             }
 
-            return (header.Key, new ArchiveSegment(header.PreviousTerm, entries.DrainToImmutable(), header.Skips));
+            return new ArchiveSegment(header.Previous, entries.DrainToImmutable(), header.Skips);
         }
         catch (MalformedMessageException malformed)
         {
@@ -119,7 +150,9 @@ internal static class SegmentFormat
         var writer = new WireWriter(sizeHint: 1024);
         writer.Byte(Version);
         writer.Text(key);
-        writer.Index(segment.PreviousTerm);
+        writer.Index(segment.Previous.Index);
+        writer.Index(segment.Previous.Term);
+        writer.Signed(segment.Previous.Timestamp);
         writer.Index(segment.Entries.Length);
         writer.Index(segment.Skips.Length);
         foreach (var skip in segment.Skips)
@@ -137,7 +170,7 @@ internal static class SegmentFormat
     {
         var body = OpenBlock(block);
         var key = body.Text();
-        var previousTerm = body.Index();
+        var previous = new LogPosition(body.Index(), body.Index(), body.Signed());
         var entryCount = body.Index();
         var skips = new SkippedEntry[body.Count(MinimumSkipSize)];
         for (var i = 0; i < skips.Length; i++)
@@ -146,7 +179,7 @@ internal static class SegmentFormat
         }
 
         body.End();
-        return new Header(key, previousTerm, entryCount, [.. skips]);
+        return new Header(key, previous, entryCount, [.. skips]);
     }
 
     private static PooledBytes EncodeEntries(ImmutableArray<LogEntry> entries)
@@ -173,5 +206,5 @@ internal static class SegmentFormat
         return reader.CheckedBody();
     }
 
-    private sealed record Header(string Key, long PreviousTerm, long EntryCount, ImmutableArray<SkippedEntry> Skips);
+    private sealed record Header(string Key, LogPosition Previous, long EntryCount, ImmutableArray<SkippedEntry> Skips);
 }

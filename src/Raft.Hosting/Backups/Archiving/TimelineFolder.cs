@@ -1,16 +1,26 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Storage.Snapshots;
 using Raft.Backups.Stores;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>What a base says of itself.</summary>
-/// <param name="Key">The key under which it was written.</param>
-/// <param name="StateMachine">The name of the state machine.</param>
-internal sealed record BaseHeader(string Key, string StateMachine)
+/// <summary>What one listing of a timeline's folder shows.</summary>
+/// <param name="Bases">The bases, oldest first.</param>
+/// <param name="Hours">The folders of segments, oldest first.</param>
+/// <param name="ClosedAt">The entries at which the timeline was closed.</param>
+/// <param name="HasEarlierFormat">Whether a release with another layout has written it.</param>
+internal sealed record TimelineContents(
+    ImmutableArray<StoredBase> Bases, ImmutableArray<string> Hours, ImmutableArray<LogPosition> ClosedAt, bool HasEarlierFormat);
+
+/// <summary>A timeline that has objects.</summary>
+/// <param name="Folder">The timeline.</param>
+/// <param name="Last">Its last entry.</param>
+/// <param name="End">The same entry, for an operator.</param>
+/// <param name="IsOpen">Whether it may be the history that a restore wants: nobody has closed it at that entry.</param>
+internal sealed record TimelineEnd(TimelineFolder Folder, LogPosition Last, Moment End, bool IsOpen)
 {
-    /// <inheritdoc cref="BackupGroup.Unconfirmed"/>
-    public string? Unconfirmed { get; init; }
+    public Timeline Timeline => Folder.Timeline;
+
+    public override string ToString() => $"{Timeline.Name} ({(IsOpen ? "open" : "closed")}, up to {End})";
 }
 
 /// <summary>
@@ -23,191 +33,154 @@ internal sealed record BaseHeader(string Key, string StateMachine)
 internal sealed class TimelineFolder(IObjectStore store, string group, Timeline timeline)
 {
     private const string Root = "archive";
+    private const string ClosedExtension = ".closed";
 
     public Timeline Timeline => timeline;
 
-    /// <summary>Lists the timelines of all groups that have had this name, oldest first.</summary>
+    private string Key => $"{Root}/{group}/{timeline.Name}";
+
+    /// <summary>Lists the timelines of all groups that have had this name. Some stores also list a folder that is empty.</summary>
     public static async Task<ImmutableArray<TimelineFolder>> ListAsync(
         IObjectStore store, string group, CancellationToken cancellationToken)
     {
-        var folders = await store.ListAsync($"{Root}/{group}", cancellationToken).ConfigureAwait(false);
-        return
-        [
-            .. folders.Where(static one => one.IsFolder)
-                .Select(static one => Timeline.TryParse(one.Name))
-                .OfType<Timeline>()
-                .Select(found => new TimelineFolder(store, group, found)),
-        ];
+        var listed = await store.ListAsync($"{Root}/{group}", cancellationToken).ConfigureAwait(false);
+        return [.. listed.Where(static one => one.IsFolder).Select(one => new TimelineFolder(store, group, Timeline.Parse(one.Name)))];
     }
 
-    /// <summary>Lists the bases, oldest first.</summary>
-    public async Task<ImmutableArray<StoredBase>> ListBasesAsync(CancellationToken cancellationToken)
+    public string KeyOf(StoredBase stored) => $"{Key}/{stored.Name}";
+
+    public async Task<TimelineContents> ListAsync(CancellationToken cancellationToken)
     {
-        var objects = await store.ListAsync(KeyOf(ArchiveNames.Bases), cancellationToken).ConfigureAwait(false);
-        return [.. objects.Select(static one => ArchiveNames.TryParseBase(one.Name, one.Bytes)).OfType<StoredBase>()];
+        var listed = await store.ListAsync(Key, cancellationToken).ConfigureAwait(false);
+        var bases = from one in listed
+                    let stored = StoredBase.TryParse(one.Name)
+                    where stored is not null
+                    select stored with { Bytes = one.Bytes };
+        var closedAt = from one in listed
+                       let numbers = ArchiveNames.Split(one.Name, ClosedExtension)
+                       where numbers.Length == 3
+                       select new LogPosition(numbers[0], numbers[1], numbers[2]);
+        var folders = listed.Where(static one => one.IsFolder).Select(static one => one.Name).ToList();
+        return new([.. bases], [.. folders.Where(ArchiveNames.IsHour)], [.. closedAt], folders.Contains("bases"));
     }
 
-    /// <summary>Lists the segments that end after an entry, in the order of their last entries.</summary>
+    /// <summary>Lists the segments that may have an entry or a later one, in the order of their first entries.</summary>
     public async IAsyncEnumerable<StoredSegment> ListSegmentsAsync(
-        LogPosition after, [EnumeratorCancellation] CancellationToken cancellationToken)
+        TimelineContents contents, LogPosition from, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var firstHour = ArchiveNames.HourOf(after);
-        var hours = await ListHoursAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var hour in hours.Where(hour => string.CompareOrdinal(hour, firstHour) >= 0))
+        var firstHour = ArchiveNames.HourOf(from.Timestamp);
+        foreach (var hour in contents.Hours.Where(hour => string.CompareOrdinal(hour, firstHour) >= 0))
         {
-            var segments = await ListHourAsync(hour, cancellationToken).ConfigureAwait(false);
-            foreach (var segment in segments.Where(segment => segment.Last.Index > after.Index))
+            foreach (var segment in await ListHourAsync(hour, cancellationToken).ConfigureAwait(false))
             {
                 yield return segment;
             }
         }
     }
 
-    /// <summary>Returns the segment with the last entry; null if there is none.</summary>
-    public async Task<StoredSegment?> FindLastSegmentAsync(CancellationToken cancellationToken)
+    /// <summary>Finds the last entry; null if the timeline has no objects.</summary>
+    public async Task<TimelineEnd?> FindEndAsync(CancellationToken cancellationToken)
     {
-        foreach (var hour in Enumerable.Reverse(await ListHoursAsync(cancellationToken).ConfigureAwait(false)))
+        var contents = await ListAsync(cancellationToken).ConfigureAwait(false);
+        var ends = contents.Bases.Select(static stored => (stored.Last, End: stored.Moment)).ToList();
+        foreach (var hour in Enumerable.Reverse(contents.Hours))
         {
-            if (await ListHourAsync(hour, cancellationToken).ConfigureAwait(false) is [.., var last])
+            if (await ListHourAsync(hour, cancellationToken).ConfigureAwait(false) is [_, ..] segments)
             {
-                return last;
+                ends.AddRange(segments.Select(static segment => (segment.Last, segment.End)));
+                break;
             }
         }
 
-        return null;
+        if (ends.Count == 0 && !contents.HasEarlierFormat)
+        {
+            return null;
+        }
+
+        var (last, end) = ends.DefaultIfEmpty().MaxBy(static one => one.Last.Index);
+        return new TimelineEnd(this, last, end, IsOpen: !contents.ClosedAt.Contains(last));
     }
 
-    public Task WriteAsync(ArchiveSegment segment, CancellationToken cancellationToken)
+    /// <summary>Closes the timeline at its present end. It is open again if it grows.</summary>
+    public async Task CloseAsync(CancellationToken cancellationToken)
     {
-        var key = KeyOf(ArchiveNames.OfSegment(segment.Entries[0].Index, LogPosition.Of(segment.Entries[^1])));
-        return store.PutAsync(
-            key, output => SegmentFormat.WriteAsync(output, key, segment, cancellationToken), cancellationToken);
-    }
-
-    public async Task<ArchiveSegment> ReadAsync(StoredSegment stored, CancellationToken cancellationToken)
-    {
-        var key = KeyOf(ArchiveNames.OfSegment(stored.FirstIndex, stored.Last));
-        try
+        if (await FindEndAsync(cancellationToken).ConfigureAwait(false) is { IsOpen: true, Last: var last })
         {
-            var input = await store.OpenAsync(key, cancellationToken).ConfigureAwait(false);
-            await using var disposal = input.ConfigureAwait(false);
-            var (ownKey, segment) = await SegmentFormat.ReadAsync(input, cancellationToken).ConfigureAwait(false);
-            RequireKey(ownKey, key);
-            return segment;
-        }
-        catch (Exception failure) when (failure is InvalidDataException or FileNotFoundException)
-        {
-            throw Unusable(key, failure);
-        }
-    }
-
-    /// <summary>Writes a base, in the records of a backup: its header, its blocks, and its header with the verdict.</summary>
-    /// <param name="last">The last entry that the state includes.</param>
-    /// <param name="stateMachine">The name of the state machine.</param>
-    /// <param name="blocks">The blocks of the replica's image.</param>
-    /// <param name="confirmAsync">Returns why the state is unconfirmed, or null. If it throws, nothing is stored.</param>
-    /// <param name="cancellationToken">Cancels the write.</param>
-    public Task WriteBaseAsync(
-        LogPosition last, string stateMachine, IAsyncEnumerable<ReadOnlyMemory<byte>> blocks, Func<Task<string?>> confirmAsync,
-        CancellationToken cancellationToken)
-    {
-        var header = new BaseHeader(KeyOf(ArchiveNames.OfBase(last)), stateMachine);
-        return store.PutAsync(header.Key, WriteRecordsAsync, cancellationToken);
-
-        async Task WriteRecordsAsync(Stream output)
-        {
-            var records = new ArchiveWriter(output);
-            await records.WriteAsync(RecordKind.Part, ArchiveFormat.Write(header), cancellationToken).ConfigureAwait(false);
-            await foreach (var block in blocks.ConfigureAwait(false))
-            {
-                await records.WriteAsync(RecordKind.Block, block, cancellationToken).ConfigureAwait(false);
-            }
-
-            var judged = header with { Unconfirmed = await confirmAsync().ConfigureAwait(false) };
-            await records.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(judged), cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Reads and verifies a whole base.</summary>
-    /// <param name="stored">The base.</param>
-    /// <param name="onBlock">Receives each block, which is valid until it returns; null to only verify them.</param>
-    /// <param name="cancellationToken">Cancels the read.</param>
-    public async Task<BaseHeader> ReadAsync(
-        StoredBase stored, Func<BaseHeader, ReadOnlyMemory<byte>, Task>? onBlock, CancellationToken cancellationToken)
-    {
-        var key = KeyOf(ArchiveNames.OfBase(stored.Last));
-        try
-        {
-            var input = await store.OpenAsync(key, cancellationToken).ConfigureAwait(false);
-            await using var disposal = input.ConfigureAwait(false);
-            var records = new ArchiveReader(input);
-            var header = await records.ReadAsync(cancellationToken).ConfigureAwait(false) == RecordKind.Part
-                ? ArchiveFormat.Read<BaseHeader>(records.Payload)
-                : throw new InvalidDataException("it is a backup, and no base of a log archive");
-            RequireKey(header.Key, key);
-            while (await records.ReadAsync(cancellationToken).ConfigureAwait(false) == RecordKind.Block)
-            {
-                await (onBlock?.Invoke(header, records.Payload) ?? Task.CompletedTask).ConfigureAwait(false);
-            }
-
-            header = ArchiveFormat.Read<BaseHeader>(records.Payload);
-            return await input.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
-                ? header
-                : throw new InvalidDataException("it has further bytes after its end");
-        }
-        catch (Exception failure) when (failure is InvalidDataException or FileNotFoundException)
-        {
-            throw Unusable(key, failure);
-        }
-    }
-
-    /// <summary>Deletes the bases before an index, and then the segments that only they need.</summary>
-    public async Task DeleteBeforeAsync(long index, CancellationToken cancellationToken)
-    {
-        var bases = await ListBasesAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var expired in bases.Where(one => one.Last.Index < index))
-        {
-            await store.DeleteAsync(KeyOf(ArchiveNames.OfBase(expired.Last)), cancellationToken).ConfigureAwait(false);
-        }
-
-        var segments = ListSegmentsAsync(default, cancellationToken).TakeWhile(one => one.Last.Index < index);
-        await foreach (var expired in segments.ConfigureAwait(false))
-        {
-            await store.DeleteAsync(KeyOf(ArchiveNames.OfSegment(expired.FirstIndex, expired.Last)), cancellationToken)
+            await MarkAsync(ArchiveNames.Join(ClosedExtension, last.Index, last.Term, last.Timestamp), cancellationToken)
                 .ConfigureAwait(false);
         }
     }
 
-    private static void RequireKey(string written, string expected)
+    /// <summary>Writes an object that has only a name.</summary>
+    public Task MarkAsync(string name, CancellationToken cancellationToken) =>
+        store.PutAsync($"{Key}/{name}", static _ => Task.CompletedTask, cancellationToken);
+
+    public async Task<StoredSegment> WriteAsync(ArchiveSegment segment, CancellationToken cancellationToken)
     {
-        if (written != expected)
+        var stored = StoredSegment.Of(segment.Entries);
+        var key = KeyOf(stored);
+        await store.PutAsync(key, output => SegmentFormat.WriteAsync(output, key, segment, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        return stored;
+    }
+
+    public Task WriteAsync(StoredBase stored, Func<Stream, Task> write, CancellationToken cancellationToken) =>
+        store.PutAsync(KeyOf(stored), write, cancellationToken);
+
+    public Task<ArchiveSegment> ReadAsync(StoredSegment stored, CancellationToken cancellationToken) =>
+        ReadAsync(KeyOf(stored), (input, key) => SegmentFormat.ReadAsync(input, key, cancellationToken), cancellationToken);
+
+    /// <inheritdoc cref="BaseFormat.ReadAsync"/>
+    public Task<BackupGroup> ReadAsync(
+        StoredBase stored, Func<BaseHeader, ReadOnlyMemory<byte>, Task>? onBlock, CancellationToken cancellationToken) =>
+        ReadAsync(KeyOf(stored), (input, key) => BaseFormat.ReadAsync(input, key, onBlock, cancellationToken), cancellationToken);
+
+    /// <summary>Reads only the start of a base, which shows that this process has its key.</summary>
+    public Task ReadHeaderAsync(StoredBase stored, CancellationToken cancellationToken) => ReadAsync(
+        KeyOf(stored), (input, key) => BaseFormat.ReadHeaderAsync(new(input), key, cancellationToken), cancellationToken);
+
+    public Task DeleteAsync(StoredBase stored, CancellationToken cancellationToken) =>
+        store.DeleteAsync(KeyOf(stored), cancellationToken);
+
+    /// <summary>Deletes the bases before an index, and then the segments that only they need.</summary>
+    public async Task DeleteBeforeAsync(TimelineContents contents, long index, CancellationToken cancellationToken)
+    {
+        foreach (var expired in contents.Bases.Where(one => one.Last.Index < index))
         {
-            throw new InvalidDataException($"it does not belong here, because it was written as {written}");
+            await DeleteAsync(expired, cancellationToken).ConfigureAwait(false);
+        }
+
+        var segments = ListSegmentsAsync(contents, default, cancellationToken).TakeWhile(one => one.First.Index < index);
+        await foreach (var expired in segments.Where(one => one.Last.Index < index).ConfigureAwait(false))
+        {
+            await store.DeleteAsync(KeyOf(expired), cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private InvalidDataException Unusable(string key, Exception cause)
-    {
-        var reason = cause is FileNotFoundException ? "it no longer exists" : cause.Message.TrimEnd('.');
-        return new($"{key} in {store.Location} cannot be used: {reason}", cause);
-    }
+    private string KeyOf(StoredSegment stored) => $"{Key}/{ArchiveNames.HourOf(stored.First.Timestamp)}/{stored.Name}";
 
-    private string KeyOf(string name) => $"{Root}/{group}/{timeline.Name}/{name}";
-
-    private async Task<List<string>> ListHoursAsync(CancellationToken cancellationToken)
+    private async Task<T> ReadAsync<T>(string key, Func<Stream, string, Task<T>> read, CancellationToken cancellationToken)
     {
-        var folders = await store.ListAsync(KeyOf(ArchiveNames.Log), cancellationToken).ConfigureAwait(false);
-        return [.. folders.Where(static one => one.IsFolder).Select(static one => one.Name)];
+        try
+        {
+            var input = await store.OpenAsync(key, cancellationToken).ConfigureAwait(false);
+            await using var disposal = input.ConfigureAwait(false);
+            return await read(input, key).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is InvalidDataException or FileNotFoundException)
+        {
+            var reason = failure is FileNotFoundException ? "it does not exist" : failure.Message.TrimEnd('.');
+            throw new InvalidDataException($"{key} in {store.Location} cannot be used: {reason}", failure);
+        }
     }
 
     private async Task<List<StoredSegment>> ListHourAsync(string hour, CancellationToken cancellationToken)
     {
-        var objects = await store.ListAsync(KeyOf($"{ArchiveNames.Log}/{hour}"), cancellationToken).ConfigureAwait(false);
-        return
-        [
-            .. objects.Select(static one => ArchiveNames.TryParseSegment(one.Name, one.Bytes))
-                .OfType<StoredSegment>()
-                .Where(segment => ArchiveNames.HourOf(segment.Last) == hour),
-        ];
+        var listed = await store.ListAsync($"{Key}/{hour}", cancellationToken).ConfigureAwait(false);
+        var segments = from one in listed
+                       let stored = StoredSegment.TryParse(one.Name)
+                       where stored is not null && ArchiveNames.HourOf(stored.First.Timestamp) == hour
+                       select stored with { Bytes = one.Bytes };
+        return [.. segments];
     }
 }

@@ -1,13 +1,22 @@
 using Akka.Event;
-using Raft.Actors.StateMachine.Exporting;
+using Raft.Actors.Node.Archiving;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>What a leader knows of the timeline that it writes. Times are in milliseconds since the Unix epoch.</summary>
-/// <param name="RestorableFrom">The start of the period that reaches the last segment; null if none is known to.</param>
-/// <param name="RestorableTo">A time up to which that period is known to reach.</param>
-/// <param name="Failure">Why the last round of the maintenance has failed; null if it has not.</param>
-internal sealed record TimelineCoverage(long? RestorableFrom, long RestorableTo, string? Failure);
+/// <summary>What a leader knows of the timeline that it writes.</summary>
+/// <param name="Base">The base from which the latest write can be restored; null if none is known.</param>
+/// <param name="From">The start of that base's period, in milliseconds since the Unix epoch.</param>
+internal sealed record TimelineCoverage(StoredBase? Base, long From)
+{
+    /// <summary>Why the last round of the maintenance has failed; null if it has not.</summary>
+    public string? Failure { get; init; }
+
+    /// <summary>The group's other timelines that are open; null if they have not been listed yet.</summary>
+    public ImmutableArray<TimelineEnd>? Rivals { get; init; }
+
+    /// <summary>Whether the timeline has entries of another history, so that the leader must leave it.</summary>
+    public bool IsForeign { get; init; }
+}
 
 /// <summary>
 /// Checks the timeline that this leader writes, gives it a base whenever it needs one, and deletes what has expired. That may
@@ -15,32 +24,39 @@ internal sealed record TimelineCoverage(long? RestorableFrom, long RestorableTo,
 /// </summary>
 /// <param name="group">The group.</param>
 /// <param name="folder">The timeline.</param>
-/// <param name="term">The term that this server leads.</param>
-/// <param name="lastIndex">Returns the last index of the segments that have been written.</param>
-internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder folder, long term, Func<long> lastIndex)
+/// <param name="server">The log of this server.</param>
+/// <param name="term">The term that it leads.</param>
+/// <param name="getProgress">Returns the last index that the segments must reach, and the log as the archiver last saw it.</param>
+internal sealed class TimelineMaintenance(
+    ArchivedGroup group, TimelineFolder folder, ServerLog server, long term, Func<(long Written, AppliedEntries Log)> getProgress)
 {
-    // A store charges for each page of a listing, so a long timeline is listed less often.
-    private const double SegmentsListedPerSecond = 100;
-
     // A replay of this much log takes seconds. Beyond it, a base is due once the log is twice as large as the last base.
     private const long MinBytesBetweenBases = 256 * 1024 * 1024;
 
-    private static readonly TimeSpan SurveyInterval = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(500);
+    // Every so many checks list all that was listed before. By default, that is every half hour.
+    private const int ChecksPerFullCheck = 45;
 
-    // For each base that this leader has read, whether it is intact.
-    private readonly Dictionary<(Timeline, StoredBase), bool> _isIntact = [];
-    private volatile TimelineCoverage _coverage = new(null, 0, null);
+    // A timeline that its cluster still writes grows within its idle interval, and is then open again.
+    private const int ChecksOfClosedTimeline = 6;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly TimelineCheck _check = new(group, folder, server, term);
+
+    // For each other timeline, the number of checks in a row that have not found it open.
+    private readonly Dictionary<string, int> _closedChecks = [];
+    private volatile TimelineCoverage _coverage = new(null, 0);
     private Func<Task> _stopAsync = static () => Task.CompletedTask;
+    private (long At, long Written, long WakeRequests) _checked;
+    private long _checks;
     private bool _isPruneDue = true;
-    private (StoredBase Base, long At, TimeSpan ValidFor)? _surveyed;
 
     public TimelineCoverage Coverage => _coverage;
 
-    /// <param name="restorableFrom">The start of the period as the previous leader knew it; null if that is unknown.</param>
-    public void Start(long? restorableFrom)
+    /// <param name="inherited">What the previous leader knew. It holds until this leader has checked it.</param>
+    public void Start(TimelineCoverage inherited)
     {
-        _coverage = new(restorableFrom, 0, null);
+        _coverage = inherited;
         var stopping = new CancellationTokenSource();
         var running = RunAsync(stopping.Token);
         _stopAsync = async () =>
@@ -59,19 +75,18 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
 
     private async Task RunAsync(CancellationToken stopping)
     {
-        var retryDelay = FirstRetryDelay;
+        var retryDelay = PollInterval;
 
         // The store may complete its calls at once, and the caller must not wait for a whole base.
         var pause = TimeSpan.FromMilliseconds(1);
-        while (true)
+        while (!_coverage.IsForeign)
         {
             await group.Time.DelayAsync(pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             try
             {
                 stopping.ThrowIfCancellationRequested();
-                pause = await MaintainAsync(stopping).ConfigureAwait(false);
-                retryDelay = FirstRetryDelay;
-                _coverage = _coverage with { Failure = null };
+                await MaintainIfDueAsync(stopping).ConfigureAwait(false);
+                retryDelay = PollInterval;
             }
             catch (Exception) when (stopping.IsCancellationRequested)
             {
@@ -80,223 +95,159 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
             catch (Exception failure)
             {
                 // Whatever has failed, the maintenance must go on. The health check reports it.
-                var reason = failure is BackupException { InnerException: { } cause }
-                    ? $"no base can be taken: {cause.Message}"
-                    : failure.Message;
-                if (_coverage.Failure is null)
-                {
-                    group.Log.Warning("Failed to maintain the log archive of {Group}: {Reason}", group.Name, reason);
-                }
-
-                _coverage = _coverage with { Failure = $"the log archive cannot be maintained: {reason}" };
-                pause = retryDelay;
-                retryDelay = TimeSpan.FromTicks(Math.Min(2 * retryDelay.Ticks, SurveyInterval.Ticks));
+                Report(failure);
+                retryDelay = TimeSpan.FromTicks(Math.Min(2 * retryDelay.Ticks, group.Settings.CheckInterval.Ticks));
             }
+
+            pause = retryDelay;
         }
     }
 
-    /// <summary>Runs one round, and returns the time until the next.</summary>
-    private async Task<TimeSpan> MaintainAsync(CancellationToken stopping)
+    private void Report(Exception failure)
     {
-        // Between two surveys of a long timeline, a short listing notices that the whole archive was deleted.
-        if (_surveyed is { } last && last.ValidFor - group.Time.GetElapsedTime(last.At) is { TotalSeconds: >= 1 } left
-            && (await folder.ListBasesAsync(stopping).ConfigureAwait(false)).Contains(last.Base))
+        var reason = failure is BackupException { InnerException: { } cause }
+            ? $"no base can be taken: {cause.Message}"
+            : failure.Message;
+        if (_coverage.Failure is null && failure is not TimelineLostException)
         {
-            return left < SurveyInterval ? left : SurveyInterval;
+            group.Log.Warning("Failed to maintain the log archive of {Group}: {Reason}", group.Name, reason);
         }
 
-        _surveyed = null;
-        var (survey, period) = await SurveyAsync(stopping).ConfigureAwait(false);
-        if (period is null || TimeUntilBase(survey, period) <= TimeSpan.Zero)
+        _coverage = _coverage with
+        {
+            Failure = $"the log archive cannot be maintained: {reason}",
+            IsForeign = failure is TimelineLostException { IsForeign: true },
+        };
+    }
+
+    private async Task MaintainIfDueAsync(CancellationToken stopping)
+    {
+        var (written, log) = getProgress();
+        var isUrgent = _coverage.Failure is not null || log.WakeRequests != _checked.WakeRequests || IsBaseDue(log);
+        if (!isUrgent && group.Time.GetElapsedTime(_checked.At) < group.Settings.CheckInterval)
+        {
+            return;
+        }
+
+        // An idle group has written one empty entry at most, and should send few requests.
+        var isFull = ++_checks % ChecksPerFullCheck == 0;
+        var isBusy = isUrgent || written > _checked.Written + 1;
+        var startedAt = group.Time.GetTimestamp();
+        var isListed = await CheckTimelinesAsync(includesClosed: isFull || isBusy, stopping).ConfigureAwait(false);
+        if (isFull || isBusy || !isListed || written != _checked.Written)
+        {
+            await CheckOwnTimelineAsync(written, log, isFull, stopping).ConfigureAwait(false);
+        }
+
+        if (IsBaseDue(log))
         {
             await WriteBaseAsync(stopping).ConfigureAwait(false);
-            _isPruneDue = true;
-            (survey, period) = await SurveyAsync(stopping).ConfigureAwait(false);
         }
 
-        if (period is null)
+        // A restore finds the timeline only by this listing.
+        if (!isListed && !await CheckTimelinesAsync(includesClosed: false, stopping).ConfigureAwait(false))
         {
-            throw new IOException($"{group.Store.Location} has lost or damaged objects that were just written to it");
+            throw new IOException($"a listing of {group.Store.Location} does not show the timeline {folder.Timeline.Name}");
         }
 
-        if (_isPruneDue)
+        Publish();
+        _coverage = _coverage with { Failure = null };
+        if (_isPruneDue && _coverage.Rivals is [])
         {
             await PruneAsync(stopping).ConfigureAwait(false);
-            _isPruneDue = false;
         }
 
-        var surveyInterval = Math.Max(SurveyInterval.TotalSeconds, survey.Segments / SegmentsListedPerSecond);
-        var validFor = TimeSpan.FromSeconds(Math.Clamp(TimeUntilBase(survey, period).TotalSeconds, 1, surveyInterval));
-        _surveyed = (period.Bases[^1], group.Time.GetTimestamp(), validFor);
-        return validFor < SurveyInterval ? validFor : SurveyInterval;
+        _checked = (startedAt, written, log.WakeRequests);
     }
 
-    /// <summary>Lists the timeline, and finds the period that reaches the last segment from a base that can be read.</summary>
-    private async Task<(TimelineSurvey Survey, Period? Period)> SurveyAsync(CancellationToken stopping)
+    private void Publish() => _coverage = _coverage with { Base = _check.Base, From = _check.PeriodStart.UnixMilliseconds };
+
+    private bool IsBaseDue(AppliedEntries log) => _check.Base is not { } newest
+        || newest.Build != log.Build
+        || newest.Last.Index <= log.BaseRequest.BaseAfter
+        || log.LogTime - newest.LogTime >= group.Settings.BaseInterval.TotalMilliseconds
+        || _check.BytesSinceBase > Math.Max(MinBytesBetweenBases, 2 * newest.Bytes);
+
+    private async Task CheckOwnTimelineAsync(long written, AppliedEntries log, bool isFull, CancellationToken stopping)
     {
-        while (true)
+        var isRepairDue = log.BaseRequest.IsRepair && _check.Base?.Last.Index <= log.BaseRequest.BaseAfter;
+        if (_check.Base is null || isRepairDue)
         {
-            var written = lastIndex();
-            var survey = await TimelineSurvey.RunAsync(folder, IsKnownDamaged, stopping).ConfigureAwait(false);
-            var period = survey.Periods.LastOrDefault(one => one.Last.Index >= written);
-            if (period is null)
-            {
-                if (_coverage.RestorableFrom is not null)
-                {
-                    group.Log.Warning(
-                        "The log archive of {Group} has lost objects, so its latest writes cannot be restored until it has a new "
-                        + "base. Check what deletes or changes objects in {Store}",
-                        group.Name, group.Store.Location);
-                }
-
-                _coverage = _coverage with { RestorableFrom = null };
-                return (survey, null);
-            }
-
-            // Reading a base may take minutes. The first one counts only afterwards, and any other is not the only one.
-            if (await IsIntactAsync(folder, period.Bases[^1], stopping).ConfigureAwait(false))
-            {
-                _coverage = _coverage with { RestorableFrom = period.First.Timestamp, RestorableTo = period.Last.Timestamp };
-                return (survey, period);
-            }
+            await _check.FindBaseAsync(written, stopping).ConfigureAwait(false);
         }
 
-        bool IsKnownDamaged(StoredBase stored) => !_isIntact.GetValueOrDefault((folder.Timeline, stored), true);
+        // Later checks begin at the new base, so this one must miss no entry of another history before it.
+        if (_check.Base is not null)
+        {
+            await _check.CheckLogAsync(written, isFull || IsBaseDue(log), stopping).ConfigureAwait(false);
+        }
+
+        if (_check.Base is null)
+        {
+            Publish();
+        }
     }
 
-    private TimeSpan TimeUntilBase(TimelineSurvey survey, Period period)
+    private async Task WriteBaseAsync(CancellationToken stopping)
     {
-        var newest = period.Bases[^1];
-        if (survey.BytesSinceBase > Math.Max(MinBytesBetweenBases, 2 * newest.Bytes))
+        _check.Use(await new BaseWriter(group, folder, getProgress().Log).WriteAsync(stopping).ConfigureAwait(false));
+        _isPruneDue = true;
+        await _check.CheckLogAsync(getProgress().Written, isFull: true, stopping).ConfigureAwait(false);
+        if (_check.Base is null)
         {
-            return TimeSpan.Zero;
-        }
-
-        // The log's timestamps never go back, so they stay ahead of the clock after a leader whose own was fast.
-        var now = Math.Max(group.Time.GetUtcNow().ToUnixTimeMilliseconds(), period.Last.Timestamp);
-        return group.Settings.BaseInterval - TimeSpan.FromMilliseconds(now - newest.Last.Timestamp);
-    }
-
-    private async Task<bool> IsIntactAsync(TimelineFolder owner, StoredBase stored, CancellationToken stopping)
-    {
-        if (_isIntact.TryGetValue((owner.Timeline, stored), out var isIntact))
-        {
-            return isIntact;
-        }
-
-        try
-        {
-            await owner.ReadAsync(stored, onBlock: null, stopping).ConfigureAwait(false);
-            isIntact = true;
-        }
-        catch (InvalidDataException invalid)
-        {
-            // It stays until it expires, because this server may only lack its key.
-            group.Log.Warning("A base in the log archive of {Group} does not count: {Reason}", group.Name, invalid.Message);
-        }
-
-        _isIntact[(owner.Timeline, stored)] = isIntact;
-        return isIntact;
-    }
-
-    /// <summary>Copies one replica as a backup does, and stores the copy only if the other replicas do not doubt it.</summary>
-    private Task WriteBaseAsync(CancellationToken stopping)
-    {
-        var options = new BackupOptions { RetryTimeout = SurveyInterval };
-        var run = new BackupRun(new ArchiveWriter(Stream.Null), options, groups: 1, group.Time, stopping) { Group = group.Name };
-        return run.RetryAsync(async attempt =>
-        {
-            var export = await StateExport.OpenAsync(group.System, group.Client, OpenExport.WholeReplica, attempt, run)
-                .ConfigureAwait(false);
-            var blocks = export.BlocksAsync(stopping).GetAsyncEnumerator(stopping);
-            await using var disposal = blocks.ConfigureAwait(false);
-            await blocks.MoveNextAsync().ConfigureAwait(false);
-            var head = ImageHead.Read(blocks.Current);
-
-            // The client has followed another leader, whose log need not be this timeline's after a forced recovery.
-            if (head.Term != term || export.Group != folder.Timeline.Group)
-            {
-                throw new BackupException($"the copied state is from term {head.Term}, but this server has led term {term}");
-            }
-
-            var last = new LogPosition(head.Index, head.Term, head.Timestamp);
-            await folder.WriteBaseAsync(last, export.StateMachine, FromCurrent(blocks), () => ConfirmAsync(export), stopping)
-                .ConfigureAwait(false);
-            group.Log.Info("Wrote a base at index {Index} to the log archive of {Group}", head.Index, group.Name);
-        });
-
-        async Task<string?> ConfirmAsync(StateExport export)
-        {
-            var (verdict, reason) = await export.Confirmation.WaitAsync(stopping).ConfigureAwait(false);
-            return verdict switch
-            {
-                CopyVerdict.Confirmed => null,
-                CopyVerdict.NotHashable => reason,
-                _ => throw new RaftRequestException(new SnapshotNotFound(reason)),
-            };
-        }
-
-        static async IAsyncEnumerable<ReadOnlyMemory<byte>> FromCurrent(IAsyncEnumerator<ReadOnlyMemory<byte>> blocks)
-        {
-            do
-            {
-                yield return blocks.Current;
-            }
-            while (await blocks.MoveNextAsync().ConfigureAwait(false));
+            Publish();
+            throw new IOException($"{group.Store.Location} has lost or damaged objects that were just written to it");
         }
     }
 
-    /// <summary>
-    /// Deletes what precedes the anchor: the newest intact base that is older than the retention. It needs enough newer bases
-    /// too, so that neither a clock that jumps nor a long shutdown expires them all. Other groups' timelines are never deleted.
-    /// </summary>
-    private async Task PruneAsync(CancellationToken stopping)
+    /// <summary>Finds the other open timelines, and returns whether this one is listed too.</summary>
+    private async Task<bool> CheckTimelinesAsync(bool includesClosed, CancellationToken stopping)
     {
         var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
-
-        // A timeline with more recoveries has replaced this one, whose servers were abandoned but still run.
-        var own = timelines.RemoveAll(
-            one => one.Timeline.Group != folder.Timeline.Group || one.Timeline.Recoveries > folder.Timeline.Recoveries);
-        var bases = new List<(TimelineFolder Folder, StoredBase Base)>();
-        foreach (var timeline in own)
+        var rivals = new List<TimelineEnd>();
+        foreach (var other in timelines.Where(one => one.Timeline != folder.Timeline))
         {
-            bases.AddRange((await timeline.ListBasesAsync(stopping).ConfigureAwait(false)).Select(one => (timeline, one)));
-        }
-
-        var cutoff = (group.Time.GetUtcNow() - group.Settings.Retention).ToUnixTimeMilliseconds();
-        var candidates = bases.OrderByDescending(static one => one.Base.Last.Timestamp)
-            .Skip(group.Settings.Keep)
-            .Where(one => one.Base.Last.Timestamp <= cutoff);
-        foreach (var (owner, anchor) in candidates)
-        {
-            if (await IsIntactAsync(owner, anchor, stopping).ConfigureAwait(false))
+            var closedChecks = _closedChecks.GetValueOrDefault(other.Timeline.Name);
+            if (includesClosed || closedChecks < ChecksOfClosedTimeline)
             {
-                await DeleteBeforeAsync(own, owner, anchor.Last, stopping).ConfigureAwait(false);
-                break;
+                var open = await other.FindEndAsync(stopping).ConfigureAwait(false) is { IsOpen: true } end ? end : null;
+                _closedChecks[other.Timeline.Name] = open is null ? closedChecks + 1 : 0;
+                rivals.AddRange(open is null ? [] : [open]);
             }
         }
 
-        var listed = bases.Select(static one => (one.Folder.Timeline, one.Base));
-        _isIntact.Keys.Except(listed).ToList().ForEach(deleted => _isIntact.Remove(deleted));
+        _coverage = _coverage with { Rivals = [.. rivals] };
+        return timelines.Any(one => one.Timeline == folder.Timeline);
     }
 
-    private async Task DeleteBeforeAsync(
-        ImmutableArray<TimelineFolder> timelines, TimelineFolder owner, LogPosition anchor, CancellationToken stopping)
+    /// <summary>Deletes what precedes the newest intact base that is as old as the retention, and only in this timeline.</summary>
+    private async Task PruneAsync(CancellationToken stopping)
     {
-        await owner.DeleteBeforeAsync(anchor.Index, stopping).ConfigureAwait(false);
-        if (owner.Timeline == folder.Timeline && _coverage.RestorableFrom < anchor.Timestamp)
+        var listed = await folder.ListAsync(stopping).ConfigureAwait(false);
+        var bases = listed.Bases.RemoveAll(one => one.Last.Index > _check.Base!.Last.Index);
+        var expired = Retention.CountExpired(bases, group.Settings);
+        while (expired > 0 && !await _check.IsIntactAsync(bases[expired], stopping).ConfigureAwait(false))
         {
-            _coverage = _coverage with { RestorableFrom = anchor.Timestamp };
+            expired--;
         }
 
-        foreach (var other in timelines.Where(one => one != owner && one.Timeline != folder.Timeline))
+        if (expired > 0)
         {
-            var end = await other.FindLastSegmentAsync(stopping).ConfigureAwait(false);
-            var bases = await other.ListBasesAsync(stopping).ConfigureAwait(false);
-            if (!(end?.Last.Timestamp >= anchor.Timestamp) && bases.All(one => one.Last.Timestamp < anchor.Timestamp))
+            // Reading that base may have taken minutes. While a copy of the cluster is at work, either may be the original.
+            await CheckTimelinesAsync(includesClosed: true, stopping).ConfigureAwait(false);
+            var contents = await _check.CheckLogAsync(getProgress().Written, isFull: true, stopping).ConfigureAwait(false);
+            var oldest = bases[expired].Moment;
+            if (_check.Base is null || _coverage.Rivals is not [])
             {
-                await other.DeleteBeforeAsync(long.MaxValue, stopping).ConfigureAwait(false);
+                Publish();
+                return;
             }
+
+            _check.PeriodStart = _check.PeriodStart.Index < oldest.Index ? oldest : _check.PeriodStart;
+            Publish();
+            await folder.DeleteBeforeAsync(contents, oldest.Index, stopping).ConfigureAwait(false);
         }
+
+        _isPruneDue = false;
     }
 }

@@ -1,66 +1,106 @@
 namespace Raft.Backups.Archiving;
 
 /// <summary>A range of a timeline in which every index can be restored: a base, and the unbroken log after it.</summary>
-/// <param name="Folder">The timeline.</param>
 /// <param name="Bases">The bases in the range, oldest first. There is at least one.</param>
 /// <param name="Last">The last entry.</param>
-internal sealed record Period(TimelineFolder Folder, ImmutableArray<StoredBase> Bases, LogPosition Last)
+internal sealed record Period(ImmutableArray<StoredBase> Bases, Moment Last)
 {
-    public LogPosition First => Bases[0].Last;
+    public Moment First => Bases[0].Moment;
 
-    public Timeline Timeline => Folder.Timeline;
+    public bool Contains(long index) => First.Index <= index && index <= Last.Index;
 }
 
-/// <summary>What a listing of a timeline shows. Its memory does not depend on the number of segments.</summary>
-/// <param name="Periods">The periods, oldest first. A gap lies between any two.</param>
-/// <param name="Segments">The number of segments that were listed.</param>
-/// <param name="BytesSinceBase">The stored size of the segments after the newest base.</param>
-internal sealed record TimelineSurvey(ImmutableArray<Period> Periods, long Segments, long BytesSinceBase)
+/// <summary>Works out what a timeline can restore from its listing. Its memory does not depend on the number of segments.</summary>
+internal sealed class TimelineSurvey
 {
-    /// <summary>Returns whether a segment continues a log that ends at an index. Segments of two leaders may overlap.</summary>
-    public static bool Continues(StoredSegment segment, long index) =>
-        segment.FirstIndex <= index + 1 && segment.Last.Index > index;
+    private readonly ImmutableArray<StoredBase> _bases;
 
-    /// <param name="folder">The timeline.</param>
-    /// <param name="isUnusable">Returns whether a base is known to be damaged; null if none is.</param>
-    /// <param name="cancellationToken">Cancels the listing.</param>
-    public static async Task<TimelineSurvey> RunAsync(
-        TimelineFolder folder, Predicate<StoredBase>? isUnusable, CancellationToken cancellationToken)
+    // For each base, the last entry that the segments so far reach from it.
+    private readonly Moment[] _reached;
+    private StoredSegment? _previous;
+    private StoredSegment? _furthest;
+
+    /// <param name="bases">The timeline's bases, oldest first.</param>
+    public TimelineSurvey(ImmutableArray<StoredBase> bases)
     {
-        var bases = await folder.ListBasesAsync(cancellationToken).ConfigureAwait(false);
-        bases = isUnusable is null ? bases : bases.RemoveAll(isUnusable);
-        if (bases.IsEmpty)
+        _bases = bases;
+        _reached = [.. bases.Select(static one => one.Moment)];
+        foreach (var (earlier, later) in bases.Zip(bases.Skip(1)))
         {
-            return new([], 0, 0);
+            Compare(earlier.Last, later.Last);
         }
+    }
 
-        // For each base, the last entry that the segments so far reach from it.
-        var ends = bases.Select(static one => one.Last).ToArray();
-        var segments = 0L;
-        var bytesSinceBase = 0L;
-        await foreach (var segment in folder.ListSegmentsAsync(bases[0].Last, cancellationToken).ConfigureAwait(false))
+    /// <summary>The lowest index from which two copies of the cluster have written different entries; null if none have.</summary>
+    public long? ForkIndex { get; private set; }
+
+    /// <summary>The last entry of any object.</summary>
+    public LogPosition End
+    {
+        get
         {
-            segments++;
-            bytesSinceBase += segment.Last.Index > bases[^1].Last.Index ? segment.Bytes : 0;
-            for (var i = 0; i < ends.Length; i++)
+            var ofSegments = _furthest?.Last ?? default;
+            return _bases is [.., var newest] && newest.Last.Index > ofSegments.Index ? newest.Last : ofSegments;
+        }
+    }
+
+    /// <summary>The periods, oldest first. A gap lies between any two.</summary>
+    public ImmutableArray<Period> Periods
+    {
+        get
+        {
+            var periods = new List<Period>();
+            foreach (var (start, end) in _bases.Zip(_reached))
             {
-                ends[i] = Continues(segment, ends[i].Index) ? segment.Last : ends[i];
+                if (periods is [.., var previous] && previous.Contains(start.Last.Index))
+                {
+                    periods[^1] = previous with { Bases = previous.Bases.Add(start) };
+                }
+                else
+                {
+                    periods.Add(new Period([start], end));
+                }
+            }
+
+            return [.. periods];
+        }
+    }
+
+    /// <summary>Adds the next segment, in the order of <see cref="TimelineFolder.ListSegmentsAsync"/>.</summary>
+    public void Add(StoredSegment segment)
+    {
+        Compare(segment, _previous?.First);
+        Compare(segment, _furthest?.Last);
+        for (var i = 0; i < _bases.Length; i++)
+        {
+            Compare(segment, _bases[i].Last);
+            if (segment.Continues(_reached[i].Index))
+            {
+                _reached[i] = segment.End;
             }
         }
 
-        var periods = new List<Period>();
-        foreach (var (start, end) in bases.Zip(ends))
+        _previous = segment;
+        if (_furthest is null || segment.Last.Index > _furthest.Last.Index)
         {
-            if (periods is [.., var previous] && start.Last.Index <= previous.Last.Index)
-            {
-                periods[^1] = previous with { Bases = previous.Bases.Add(start) };
-            }
-            else
-            {
-                periods.Add(new Period(folder, [start], end));
-            }
+            _furthest = segment;
         }
+    }
 
-        return new([.. periods], segments, bytesSinceBase);
+    private void Compare(StoredSegment segment, LogPosition? known)
+    {
+        if (known is { } position)
+        {
+            Compare(segment.First, position);
+            Compare(segment.Last, position);
+        }
+    }
+
+    private void Compare(LogPosition one, LogPosition other)
+    {
+        if (one.Contradicts(other))
+        {
+            ForkIndex = Math.Min(ForkIndex ?? long.MaxValue, Math.Min(one.Index, other.Index));
+        }
     }
 }

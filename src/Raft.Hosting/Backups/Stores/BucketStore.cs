@@ -145,12 +145,14 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
         }
     }
 
-    // A client blocks its thread and ignores the token while it looks for credentials, so the wait must not depend on it.
+    // A client blocks its thread and ignores the token while it looks for credentials, so it starts on a dedicated thread,
+    // and the wait does not depend on it.
     private Task<T> CallAsync<T>(
         string action, Func<IBucketClient, Task<T>> call, CancellationTokenSource request, CancellationToken cancellationToken,
         TimeSpan? timeout = null) => LimitAsync(
             action,
-            () => new ValueTask<T>(Task.Run(() => call(Connect()), request.Token).WaitAsync(request.Token)),
+            () => new ValueTask<T>(StoreThreads.OfProcess
+                .RunAsync(() => call(Connect()), discard: null, request.Token).Unwrap().WaitAsync(request.Token)),
             request,
             timeout ?? IdleTimeout,
             cancellationToken).AsTask();

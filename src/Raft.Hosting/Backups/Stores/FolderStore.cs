@@ -1,10 +1,12 @@
+using System.Buffers;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Backups.Stores;
 
 /// <summary>
 /// Keeps each object in a private file. Several processes may share the folder. An object is written as a partial file at the
-/// top, so that what a crash leaves behind is found without a walk through the tree.
+/// top, so that what a crash leaves behind is found without a walk through the tree. The folder may be a network share that
+/// hangs, so every call to the file system runs on <see cref="Threads"/>.
 /// </summary>
 /// <param name="root">The folder's full path. It is created by the first write.</param>
 internal sealed class FolderStore(string root) : IObjectStore
@@ -23,16 +25,18 @@ internal sealed class FolderStore(string root) : IObjectStore
 
     public string Location => root;
 
+    public StoreThreads Threads { get; init; } = StoreThreads.OfProcess;
+
     public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
     {
         var path = PathOf(key);
-        cancellationToken.ThrowIfCancellationRequested();
         var isWriting = false;
         try
         {
-            CreateFolder(root);
-            DeleteAbandonedFiles();
-            await PartialFile.WriteAsync(Path.Combine(root, Path.GetFileName(path)), WriteAsync, Publish).ConfigureAwait(false);
+            await Threads.RunAsync(PrepareRoot, cancellationToken).ConfigureAwait(false);
+            var stem = Path.Combine(root, Path.GetFileName(path));
+            await PartialFile.WriteAsync(Threads, stem, WriteAsync, partial => Move(partial, path), cancellationToken)
+                .ConfigureAwait(false);
         }
         catch (UnauthorizedAccessException denied) when (!isWriting)
         {
@@ -46,17 +50,17 @@ internal sealed class FolderStore(string root) : IObjectStore
             isWriting = false;
         }
 
-        void Publish(string partial)
+        void PrepareRoot()
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            Move(partial, path);
+            CreateFolder(root);
+            DeleteAbandonedFiles();
         }
     }
 
-    public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
+    public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
     {
         var path = PathOf(key);
-        return RunAsync<Stream>(
+        var file = await RunAsync(
             () =>
             {
                 try
@@ -70,7 +74,8 @@ internal sealed class FolderStore(string root) : IObjectStore
                     throw new FileNotFoundException($"{path} does not exist", path, failure);
                 }
             },
-            cancellationToken);
+            cancellationToken).ConfigureAwait(false);
+        return new Reader(Threads, file);
     }
 
     public Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken)
@@ -110,7 +115,7 @@ internal sealed class FolderStore(string root) : IObjectStore
         }
     }
 
-    private Task<T> RunAsync<T>(Func<T> operation, CancellationToken cancellationToken) => Task.Run(
+    private Task<T> RunAsync<T>(Func<T> operation, CancellationToken cancellationToken) => Threads.RunAsync(
         () =>
         {
             try
@@ -122,6 +127,7 @@ internal sealed class FolderStore(string root) : IObjectStore
                 throw Denied(denied);
             }
         },
+        discard: static result => (result as IDisposable)?.Dispose(),
         cancellationToken);
 
     private IOException Denied(UnauthorizedAccessException denied) =>
@@ -272,6 +278,36 @@ internal sealed class FolderStore(string root) : IObjectStore
             {
                 // It belongs to another user, or is open on Windows. That must not prevent this write.
             }
+        }
+    }
+
+    private sealed class Reader(StoreThreads threads, FileStream file) : SequentialStream
+    {
+        private const int MaxReadBytes = 1024 * 1024;
+
+        private Task<int> _reading = Task.FromResult(0);
+
+        public override bool CanRead => true;
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            // After a failed or abandoned read, the file's position is unknown, so the later ones fail too.
+            await _reading.ConfigureAwait(false);
+
+            // An abandoned read still fills the copy, so only a success returns it to the pool.
+            var wanted = Math.Min(buffer.Length, MaxReadBytes);
+            var copy = ArrayPool<byte>.Shared.Rent(wanted);
+            _reading = threads.RunAsync(() => file.Read(copy, 0, wanted), discard: null, cancellationToken);
+            var count = await _reading.ConfigureAwait(false);
+            copy.AsMemory(0, count).CopyTo(buffer);
+            ArrayPool<byte>.Shared.Return(copy);
+            return count;
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            _ = threads.EnqueueAsync(file.Dispose);
+            base.Dispose(disposing);
         }
     }
 }

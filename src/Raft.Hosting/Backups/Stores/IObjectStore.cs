@@ -24,6 +24,10 @@ internal interface IObjectStore : IDisposable
     Task<Stream> OpenAsync(string key, CancellationToken cancellationToken);
 
     /// <summary>Lists the objects and folders directly in a folder, in ordinal order. A missing folder is empty.</summary>
+    /// <remarks>
+    /// A listing proves nothing. A versioned MinIO lists a folder whose objects are all deleted, s3rver hides one that holds only
+    /// folders, and SeaweedFS loses keys between pages.
+    /// </remarks>
     /// <param name="folder">The folder's key, without a final <c>/</c>; empty for the top.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
     Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken);

@@ -17,11 +17,11 @@ internal static class ObjectKeys
         ? key
         : throw new ArgumentException($"'{key}' is not a valid key of an object.", nameof(key));
 
-    /// <summary>Sorts a listing, and omits what no key could name.</summary>
+    /// <summary>Sorts a listing. It omits invalid names, and repetitions, which rclone has on every page.</summary>
     public static ImmutableArray<ListedObject> ToListing(IEnumerable<ListedObject> objects) =>
     [
         .. objects.Where(static one => IsValidName(one.Name))
-            .Distinct()
+            .DistinctBy(static one => (one.Name, one.IsFolder))
             .OrderBy(static one => one.Name, StringComparer.Ordinal)
             .ThenBy(static one => one.IsFolder),
     ];

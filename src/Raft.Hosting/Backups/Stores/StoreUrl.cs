@@ -13,7 +13,7 @@ internal sealed record StoreUrl
 
     private static readonly Dictionary<string, string[]> KnownOptions = new()
     {
-        [S3] = ["endpoint", "region", "path-style", "chunked-upload"],
+        [S3] = ["endpoint", "region", "path-style"],
         [Azure] = ["account", "endpoint"],
     };
 
@@ -150,7 +150,7 @@ internal sealed record StoreUrl
             && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
             ? value
             : throw new FormatException("its endpoint must be a URL such as https://host:9000, without credentials or a query"),
-        "path-style" or "chunked-upload" =>
+        "path-style" =>
             value is "true" or "false" ? value : throw new FormatException($"its option {name} must be true or false"),
         _ => value.Length > 0 && value.All(IsNameCharacter) ? value : throw new FormatException($"its {name} is not a name"),
     };

@@ -1,4 +1,4 @@
-namespace Raft.Collections.Hosting;
+namespace Raft.Actors.Servers.Health;
 
 /// <summary>
 /// Warns when this server's replica of a group approaches its quota. It reads the usage that it publishes after each batch of
@@ -7,10 +7,6 @@ namespace Raft.Collections.Hosting;
 internal static class QuotaHealth
 {
     private const int WarningPercent = 75;
-
-    /// <summary>Checks this server's replica of a group. Returns a description of the problem, or null.</summary>
-    public static string? FindProblem(ActorSystem system, string group) =>
-        FindProblem(group, RaftExtension.Get(system).MetricsOf(group)?.Quota);
 
     /// <summary>Checks the level that a replica has published. Returns a description of the problem, or null.</summary>
     public static string? FindProblem(string group, QuotaLevel? level)

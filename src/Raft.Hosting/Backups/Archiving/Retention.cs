@@ -1,0 +1,31 @@
+namespace Raft.Backups.Archiving;
+
+/// <summary>Decides which of a timeline's bases have expired. It reads no clock (docs/internals/archive.md, Retention).</summary>
+internal static class Retention
+{
+    /// <summary>
+    /// Returns the number of bases, from the oldest, that may be deleted with the log up to the next base. That next base must
+    /// be as old as the retention, because the oldest moments are replayed from it.
+    /// </summary>
+    /// <param name="bases">The bases, oldest first.</param>
+    /// <param name="settings">The current settings.</param>
+    public static int CountExpired(ImmutableArray<StoredBase> bases, ArchiveSettings settings)
+    {
+        // A restore can make log time jump, so no gap counts for more than the usual one.
+        var maxGap = (long)settings.BaseInterval.TotalMilliseconds;
+        var ages = new long[bases.Length];
+        for (var i = bases.Length - 2; i >= 0; i--)
+        {
+            ages[i] = ages[i + 1] + Math.Clamp(bases[i + 1].LogTime - bases[i].LogTime, 0, maxGap);
+        }
+
+        var expired = 0;
+        var retention = (long)settings.Retention.TotalMilliseconds;
+        while (expired + 1 < bases.Length && ages[expired + 1] >= Math.Max(retention, bases[expired].Retention))
+        {
+            expired++;
+        }
+
+        return expired;
+    }
+}
