@@ -17,18 +17,9 @@ internal sealed record SnapshotNotFound(string Reason) : RaftFailure(RaftOutcome
 /// <param name="Export">A random ID that the client chooses.</param>
 /// <param name="Group">The identity of the group whose state is wanted.</param>
 /// <param name="Verified">The leader's commit index and term. The state must include that entry.</param>
-/// <param name="Selection">
-/// The argument of <see cref="IBackupSource.TakeBackup"/>; empty for the state machine's ordinary snapshot; or
-/// <see cref="WholeReplica"/>.
-/// </param>
-internal sealed record OpenExport(long Export, GroupIdentity Group, LeaderVerified Verified, ReadOnlyMemory<byte> Selection)
-    : IRaftRequest
-{
-    /// <summary>Selects the ordinary snapshot together with the sessions, as the base of a log archive.</summary>
-    public static readonly ReadOnlyMemory<byte> WholeReplica = "replica"u8.ToArray();
-
-    public static bool IsWholeReplica(ReadOnlyMemory<byte> selection) => selection.Span.SequenceEqual(WholeReplica.Span);
-}
+/// <param name="IncludesSessions">Whether the sessions precede the snapshot, as in the base of a log archive.</param>
+internal sealed record OpenExport(long Export, GroupIdentity Group, LeaderVerified Verified, bool IncludesSessions)
+    : IRaftRequest;
 
 /// <summary>Reads a chunk of an open export. Chunks are numbered from 0, and each can be read only once.</summary>
 internal sealed record ReadExport(long Export, long Chunk) : IRaftRequest, Akka.Event.IDeadLetterSuppression

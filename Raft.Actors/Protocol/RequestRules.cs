@@ -28,7 +28,7 @@ internal readonly record struct RequestRules(
         ApplyBarrier => new(ServedBy.Log, RequestEffect.None, ForwardingMode.Tracked),
         RegisterSession or KeepSessionAlive or CloseSession or EraseResults =>
             new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
-        WitnessState witness => new(ServedBy.Log, RequestEffect.None, Bytes: witness.Selection.Length),
+        WitnessState => new(ServedBy.Log, RequestEffect.None),
         VerifyReplicas => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
         SkipEntry => new(ServedBy.Log, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
 
@@ -46,7 +46,7 @@ internal readonly record struct RequestRules(
         GetLeader or GetStatus or ReadChanges => new(ServedBy.AnyServer, RequestEffect.None),
         GetConfiguration or CheckRestore or PrepareRestore => new(ServedBy.AddressedServer, RequestEffect.None),
 
-        OpenExport open => new(ServedBy.AddressedServer, RequestEffect.None, Bytes: open.Selection.Length),
+        OpenExport => new(ServedBy.AddressedServer, RequestEffect.None),
         ReadExport or ReadWitness or EraseDeleted or CancelRead => new(ServedBy.AddressedServer, RequestEffect.None),
 
         // These requests act on the server that receives them. A retry may reach a different server, so they count as

@@ -7,8 +7,8 @@ namespace Raft.Actors.Protocol;
 /// copies the state of one server, which may be damaged. The copy is <i>confirmed</i> if a majority of the voters' views have the
 /// same hash as its source (docs/internals/recovery.md, Confirmation). The response is <see cref="StateWitnessed"/>.
 /// </summary>
-/// <param name="Selection">The part of the state that is copied; see <see cref="OpenExport.Selection"/>.</param>
-internal sealed record WitnessState(ReadOnlyMemory<byte> Selection) : IRaftRequest
+/// <param name="IncludesSessions">See <see cref="OpenExport.IncludesSessions"/>.</param>
+internal sealed record WitnessState(bool IncludesSessions) : IRaftRequest
 {
     /// <summary>The server that also opens an export at that index; none by default.</summary>
     public ServerId Exporter { get; init; }

@@ -156,7 +156,6 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         {
             ReplaysCommands = _state.Layer is null && _state.Machine is not IDurableStateMachine,
             IsDurable = _state.Machine is IDurableStateMachine,
-            HasOwnBackup = _state.HasOwnBackup,
             LastStop = _marks.Current.LastStop,
             Contract = IContractSource.Of(_state.Machine),
         });

@@ -75,7 +75,7 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         await using var client = StartClient();
         var backup = await work(client.Backups);
         var entities = backup.Groups[0].Part;
-        Console.WriteLine($"Backup {backup.Id} has {entities.Events} events. Its last offset is {entities.LastOffset}.");
+        Console.WriteLine($"Backup {backup.Id} has the events up to offset {entities.LastOffset}.");
         return 0;
     }
 

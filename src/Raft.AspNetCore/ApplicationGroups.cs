@@ -200,7 +200,7 @@ internal sealed class ApplicationGroups
     private BackupClient CreateBackupClient(RaftRuntime? runtime)
     {
         var others = StartedWithout(runtime).Select(static group =>
-            new SnapshotBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value)
+            new GroupBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value)
             {
                 IsTyped = group.IsTyped,
             });

@@ -19,7 +19,7 @@ internal static class ArchiveRows
         await using var decoded = codec.DecodeBackup(archive);
         var reader = new ArchiveReader(decoded);
         var parts = from one in manifest.Groups
-                    where one.Kind != BackupGroupKind.Entities && one.Name == (onlyGroup ?? one.Name)
+                    where one.Name == (onlyGroup ?? one.Name)
                     orderby one.Part.Number
                     select (one.Name, one.Part);
         foreach (var (name, part) in parts)

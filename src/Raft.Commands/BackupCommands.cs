@@ -86,12 +86,20 @@ internal static class BackupCommands
             parsed,
             isDryRun ? "checking" : "restoring",
             report => SendAsync(new Uri(url, query), manifest, stored, codec, isDryRun, report));
-        if (!isDryRun)
+        var heading = isDryRun
+            ? $"{name} would replace these groups, and their current state would be lost"
+            : $"{name}: restored";
+        await PrintAsync(options, parsed, result, heading);
+        foreach (var advice in AdviceOnEntities(result))
         {
-            return await PrintAsync(options, parsed, result, $"{name}: restored");
+            await (parsed.GetValue(options.AsJson) ? parsed.Error() : parsed.Output()).WriteLineAsync(advice);
         }
 
-        await PrintAsync(options, parsed, result, $"{name} would replace these groups, and their current state would be lost");
+        if (!isDryRun)
+        {
+            return ExitCode.Success;
+        }
+
         await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
         return ExitCode.Failure;
     }
@@ -174,11 +182,8 @@ internal static class BackupCommands
         manifest.Groups.Any(static group => group.Part.IsStale)
             ? $"backup {manifest.Id} of {manifest.StartedAt:u}"
             : $"backup {manifest.Id}, with every write acknowledged before {manifest.StartedAt:u}",
-        .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Part.Bytes} bytes, " + group.Kind switch
-        {
-            BackupGroupKind.Snapshot => $"at entry {group.Part.Index}",
-            _ => $"{group.Part.Events} events of entities, last offset {group.Part.LastOffset}",
-        } + string.Concat(WarningsOf(group).Select(static warning => $"; {warning}"))),
+        .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Part.Bytes} bytes, at entry {group.Part.Index}"
+            + string.Concat(WarningsOf(group).Select(static warning => $"; {warning}"))),
         .. manifest.Groups.Where(static group => group.IsPausedAsCopy).SelectMany(static group => (string[])
         [
             $"The restore pauses the timers and the outbox of {group.Name}, because the original may still be running. If this "
@@ -188,8 +193,23 @@ internal static class BackupCommands
         ]),
     ]);
 
+    private static IEnumerable<string> AdviceOnEntities(BackupManifest manifest) => manifest.Groups
+        .Where(static group => group.Part.LastOffset is not null)
+        .SelectMany(static group => (string[])
+        [
+            $"After the restore, restart the processes that host the entities of {group.Name}. Until then, an idle entity still "
+                + "responds from its memory, although it can store nothing.",
+            $"A projection whose offset is above {group.Part.LastOffset} has seen events that are gone. Its query fails until "
+                + "you rebuild it.",
+        ]);
+
     private static IEnumerable<string> WarningsOf(BackupGroup group)
     {
+        if (group.Part.LastOffset is { } offset)
+        {
+            yield return $"entities, last offset {offset}";
+        }
+
         if (group.Part is { Time: { } time } part)
         {
             yield return $"replayed up to index {part.Index} of {Backups.Archiving.ArchiveNames.Format(time)}";
@@ -299,8 +319,7 @@ internal static class BackupCommands
 
         // A server that refuses the credentials or the URL does not read the archive, and its response would be lost.
         client.DefaultRequestHeaders.ExpectContinue = true;
-        var passes = !isDryRun && BackupClient.NeedsSecondPass(manifest) ? 2 : 1;
-        using var content = new RestoreContent(manifest, archive, codec, passes, progress =>
+        using var content = new RestoreContent(manifest, archive, codec, progress =>
         {
             idle.CancelAfter(RestoreIdleTimeout);
             report(progress);
@@ -345,19 +364,16 @@ internal static class BackupCommands
     private sealed class BrokenDownloadException(string message, Exception cause) : HttpRequestException(message, cause);
 
     private sealed class RestoreContent(
-        BackupManifest manifest, Stream archive, ObjectCodec codec, int passes, Action<ProgressReport> report) : HttpContent
+        BackupManifest manifest, Stream archive, ObjectCodec codec, Action<ProgressReport> report) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(
             Stream stream, TransportContext? context, CancellationToken cancellationToken)
         {
             await new ArchiveWriter(stream).WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken);
-            await using var counted = new ProgressStream(archive, passes * archive.Length, report);
-            for (var pass = 0; pass < passes; pass++)
-            {
-                archive.Position = 0;
-                await using var decoded = codec.DecodeBackup(counted);
-                await decoded.CopyToAsync(stream, ReadBufferBytes, cancellationToken);
-            }
+            await using var counted = new ProgressStream(archive, archive.Length, report);
+            archive.Position = 0;
+            await using var decoded = codec.DecodeBackup(counted);
+            await decoded.CopyToAsync(stream, ReadBufferBytes, cancellationToken);
         }
 
         protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>

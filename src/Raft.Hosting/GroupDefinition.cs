@@ -36,8 +36,8 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     /// <summary>The group's own defaults for settings under <c>raft</c>, which override those of reference.conf.</summary>
     public Config Defaults { get; init; } = Config.Empty;
 
-    /// <summary>Creates the group's own way of backing up; null if its state is in memory.</summary>
-    public Func<RaftRuntime, Backups.GroupBackup>? Backup { get; init; }
+    /// <inheritdoc cref="Backups.GroupBackup.ReadLastOffset" />
+    public Func<ReadOnlyMemory<byte>, long>? ReadLastOffset { get; init; }
 
     /// <summary>The key of the group's actor in Akka.Hosting's registry, and how to register it; null if none.</summary>
     public (Type Key, Action<ActorRegistry, IActorRef> Register)? Registration { get; private init; }

@@ -261,8 +261,11 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         $"The Raft builder has no group '{group}', "
         + $"only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
 
-    private GroupBackup BackupOf(GroupDefinition group) => group.Backup?.Invoke(this)
-        ?? new SnapshotBackup(ActorSystem, group.Name, () => GetClient(group.Name)) { IsTyped = () => group.IsTyped };
+    private GroupBackup BackupOf(GroupDefinition group) => new(ActorSystem, group.Name, () => GetClient(group.Name))
+    {
+        IsTyped = () => group.IsTyped,
+        ReadLastOffset = group.ReadLastOffset,
+    };
 
     private async Task StopOnceAsync(bool releasesLocks)
     {

@@ -1,6 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Messages;
-using Raft.Persistence.Backups;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Rules;
 using Raft.Persistence.Store;
@@ -13,8 +12,8 @@ namespace Raft.Persistence;
 /// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
-internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource, IOperatorRule,
-    IContractSource, ICommandDescriber
+internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, IContractSource,
+    ICommandDescriber
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
@@ -111,8 +110,7 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
         var other => other?.GetType().Name,
     };
 
-    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) =>
-        EntityCodec.IsRestore(command);
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) => EntityCodec.IsStartOfImport(command);
 
     /// <inheritdoc />
     public ReadOnlyMemory<byte> Mark() => StateMark.Of(_store.Totals).ToBytes();
@@ -127,8 +125,6 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
         return new OutgoingEvents(_store.TakeView(), StateMark.Of(_store.Totals).IsAtLeast(from) ? from : default);
     }
 
-    IStateMachineSnapshot IBackupSource.TakeBackup() => new BackupItems(_store.TakeView());
-
     /// <inheritdoc />
     public IStateMachineRestore BeginRestore() => new IncomingEvents(_store);
 
@@ -136,7 +132,7 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
     public void OnRestored(long revision) => _changes?.Restored(revision);
 
     /// <inheritdoc />
-    public void OnEpochStarted(Epoch epoch) => RestoreRules.StartEpoch(_store, epoch);
+    public void OnEpochStarted(Epoch epoch) => EpochRules.StartEpoch(_store, epoch);
 
     /// <summary>Closes the file and discards uncommitted changes.</summary>
     public void Dispose() => _store.Dispose();
@@ -160,8 +156,7 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
 
     private EntityResult Execute(EntityCommand command, long term, long timestamp) => command switch
     {
-        RestoreItems items => RestoreRules.Restore(_store, items, term, timestamp),
-        _ when _store.Totals.IsRestoring => RestoreRules.Unfinished,
+        StartImport start => ImportRules.Start(_store, start, term, timestamp),
         AppendEvents append => EventRules.Append(_store, append),
         DeleteEvents delete => EventRules.Delete(_store, delete),
         SaveSnapshotPart save => SnapshotRules.Save(_store, save),

@@ -5,8 +5,8 @@ using Akka.Persistence;
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Hosting;
-using Raft.Persistence.Backups;
 using Raft.Persistence.Client;
+using Raft.Persistence.Transfer;
 using Raft.Settings;
 
 namespace Raft.Persistence;
@@ -24,8 +24,7 @@ internal sealed class PersistenceFeature(string group, Action<AkkaPersistenceJou
     {
         Defaults = EntitySettings.Reference.GetConfig("raft-persistence.group-defaults"),
         NewMachine = static (_, feed) => new EntityLog(feed),
-        Backup = static runtime =>
-            new EntityGroupBackup(runtime.ActorSystem, RaftPersistence.Get(runtime).Client, RaftPersistence.Get(runtime).Group),
+        ReadLastOffset = TransferFormat.ReadLastPosition,
     };
 
     public override Config Defaults { get; } = EntitySettings.Reference.GetConfig("raft-persistence.system-defaults")

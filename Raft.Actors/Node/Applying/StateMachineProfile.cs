@@ -28,9 +28,6 @@ internal sealed record StateMachineProfile(PayloadCodec Codec)
     /// <summary>Whether it keeps its state on disk.</summary>
     public bool IsDurable { get; init; }
 
-    /// <summary>Whether it holds entities, which are restored with commands instead of an upload.</summary>
-    public bool HasOwnBackup { get; init; }
-
     /// <summary>Whether a restart runs the logged commands again, and the settings let the result be checked.</summary>
     public bool ReplaysCommands { get; init; }
 }

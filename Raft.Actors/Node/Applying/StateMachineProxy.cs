@@ -151,7 +151,6 @@ internal sealed class StateMachineProxy(
         Profile = Profile with
         {
             Contract = created.Contract,
-            HasOwnBackup = created.HasOwnBackup,
             OperatorRule = created.OperatorRule,
             CommandFilter = created.CommandFilter,
             HasTransactions = created.HasTransactions,

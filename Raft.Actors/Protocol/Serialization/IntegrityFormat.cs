@@ -51,13 +51,13 @@ internal static class IntegrityFormat
 
     public static void Write(ref WireWriter writer, WitnessState request)
     {
-        writer.Bytes(request.Selection.Span);
+        writer.Bool(request.IncludesSessions);
         writer.Server(request.Exporter);
         writer.Index(request.Export);
     }
 
     public static WitnessState ReadWitnessState(ref WireReader reader) =>
-        new(reader.Bytes()) { Exporter = reader.Server(), Export = reader.Index() };
+        new(reader.Bool()) { Exporter = reader.Server(), Export = reader.Index() };
 
     public static void Write(ref WireWriter writer, ReplicaReport report)
     {

@@ -25,7 +25,7 @@ internal sealed class StateExports(
         var failure = (request, exporter.IsNobody()) switch
         {
             (OpenExport open, true) =>
-                FindExportObstacle(open) ?? TryStartExporter(open.Selection, state.LastApplied, name, out exporter),
+                FindExportObstacle(open) ?? TryStartExporter(open.IncludesSessions, state.LastApplied, name, out exporter),
             (_, true) => new SnapshotNotFound("the export has ended: it was idle for a minute, or the server restarted"),
             _ => null,
         };
@@ -44,20 +44,13 @@ internal sealed class StateExports(
     {
         var name = $"{ExporterPrefix}{request.Export}";
         return replica.Actor.Child(name).IsNobody() && Exporters.Count() < MaxExports
-            && TryStartExporter(request.Selection, index, name, out _) is null;
+            && TryStartExporter(request.IncludesSessions, index, name, out _) is null;
     }
 
     public void StopAll() => Exporters.ToList().ForEach(replica.Actor.Stop);
 
     private RaftFailure? FindExportObstacle(OpenExport open)
     {
-        if (!state.CanExport(open.Selection))
-        {
-            return new InvalidRequest(open.Selection.IsEmpty
-                ? "the group holds entities, but the client expects another kind of group; add it with AddPersistence"
-                : $"the state machine {state.Machine.GetType()} is not the one that the client expects");
-        }
-
         // An on-disk state that is ahead of the reported entry has not been verified against the log yet.
         if (condition.Fault is not null || condition.IsUnavailable)
         {
@@ -78,9 +71,9 @@ internal sealed class StateExports(
         return null;
     }
 
-    private RaftFailure? TryStartExporter(ReadOnlyMemory<byte> selection, long index, string name, out IActorRef exporter)
+    private RaftFailure? TryStartExporter(bool includesSessions, long index, string name, out IActorRef exporter)
     {
-        if (OpenExport.IsWholeReplica(selection) && !state.Replacement.IsIntact)
+        if (includesSessions && !state.Replacement.IsIntact)
         {
             exporter = ActorRefs.Nobody;
             return new SnapshotNotFound("it has lost the upload of a restore that is in progress");
@@ -90,8 +83,8 @@ internal sealed class StateExports(
         IStateMachineSnapshot view;
         try
         {
-            view = state.TakeView(selection);
-            view = OpenExport.IsWholeReplica(selection) ? new ReplicaImage(state, view) : view;
+            view = state.TakeView();
+            view = includesSessions ? new ReplicaImage(state, view) : view;
         }
         catch (Exception exception)
         {

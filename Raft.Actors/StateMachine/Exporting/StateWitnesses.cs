@@ -28,7 +28,7 @@ internal sealed class StateWitnesses(
     public StateWitnessed Witness(LogEntry entry, JournalIdentity journal)
     {
         var witness = (WitnessEntry)IntegrityFormat.Decode(entry);
-        if (entry.Index > _replayEnd && state.CanExport(witness.Request.Selection))
+        if (entry.Index > _replayEnd)
         {
             OpenViews(entry.Index, witness.Request, journal);
         }
@@ -61,7 +61,7 @@ internal sealed class StateWitnesses(
     private void OpenViews(long index, WitnessState request, JournalIdentity journal)
     {
         bool? isHashable = false;
-        var view = replica.Settings.AreChecksEnabled ? readers.TakeCanonicalSnapshot(out isHashable, request.Selection) : null;
+        var view = replica.Settings.AreChecksEnabled ? readers.TakeCanonicalSnapshot(out isHashable) : null;
         if (isHashable is null)
         {
             return;

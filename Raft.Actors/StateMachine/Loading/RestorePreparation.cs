@@ -13,11 +13,9 @@ internal sealed class RestorePreparation(
     // An upload is in its temporary file, in the newest snapshot, and in the snapshot that is being written.
     private const int CopiesOfUpload = 3;
 
-    // A database adds indexes, partly filled pages and a write-ahead log to the data.
-    private const int CopiesOfEntities = 2;
-
-    // The same, and the upload's file. The trial is deleted before the state is restored, so they take the same room.
-    private const int CopiesOfDurableState = CopiesOfEntities + 1;
+    // A database takes twice its data, with indexes, partly filled pages and a write-ahead log. The upload's file is the third
+    // copy. The trial is deleted before the state is restored, so they take the same room.
+    private const int CopiesOfDurableState = 3;
 
     private static readonly Unavailable NoTrustedState = new("the state machine has no trusted state");
 
@@ -26,12 +24,7 @@ internal sealed class RestorePreparation(
 
     private bool CanPrepare => condition.Fault is null && !condition.IsUnavailable && !preloader.IsPreloading;
 
-    private int Copies => state switch
-    {
-        { Disk: null } => CopiesOfUpload,
-        { HasOwnBackup: true } => CopiesOfEntities,
-        _ => CopiesOfDurableState,
-    };
+    private int Copies => state.Disk is null ? CopiesOfUpload : CopiesOfDurableState;
 
     public void OnCheckRestore(RestoreCheckRequested check)
     {

@@ -31,9 +31,6 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     /// <summary>The lowest id of a restore whose upload the last commit of the on-disk state, or a later one, may need.</summary>
     public long OldestNeededUpload { get; private set; }
 
-    /// <summary>Whether the state holds entities, which are backed up as commands instead of their snapshot's blocks.</summary>
-    public bool HasOwnBackup => Machine is IBackupSource;
-
     public GroupIdentity Group { get; private set; }
 
     public long LastApplied { get; private set; }
@@ -190,13 +187,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public void CancelCommit() => _isCommitDue = false;
 
-    public bool CanExport(ReadOnlyMemory<byte> selection) =>
-        OpenExport.IsWholeReplica(selection) || (selection.IsEmpty ? !HasOwnBackup : HasOwnBackup);
-
-    public IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection = default) => replica.Guard.Wrap(
-        selection.IsEmpty || OpenExport.IsWholeReplica(selection)
-            ? Machine.TakeSnapshot()
-            : ((IBackupSource)Machine).TakeBackup());
+    public IStateMachineSnapshot TakeView() => replica.Guard.Wrap(Machine.TakeSnapshot());
 
     public IStateMachineRestore BeginRestore()
     {

@@ -21,10 +21,8 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
 
     /// <summary>Takes a canonical snapshot for hashing. Returns null if the state machine provides none.</summary>
     /// <param name="isHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
-    /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
     /// <param name="verb">What the log says has failed, if taking the snapshot does.</param>
-    public ICanonicalSnapshot? TakeCanonicalSnapshot(
-        out bool? isHashable, ReadOnlyMemory<byte> selection = default, string verb = "hash")
+    public ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable, string verb = "hash")
     {
         isHashable = false;
         if (!IsAtAppliedIndex)
@@ -35,7 +33,7 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
         state.Commit();
         try
         {
-            var snapshot = state.TakeView(selection);
+            var snapshot = state.TakeView();
             isHashable = snapshot is ICanonicalSnapshot;
             if (snapshot is not ICanonicalSnapshot)
             {

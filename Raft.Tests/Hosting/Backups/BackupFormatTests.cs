@@ -17,7 +17,7 @@ public sealed class BackupFormatTests
 
     private static readonly BackupManifest Manifest = new(
         Guid.Empty, DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch,
-        [new("g", BackupGroupKind.Entities, new(1, 2, 3, Digest.Bytes, Digest.Checksum))]);
+        [new("g", new(1, 2, 3, Digest.Bytes, Digest.Checksum))]);
 
     [Fact]
     public async Task Every_truncation_and_every_flipped_bit_is_detected()
@@ -45,8 +45,6 @@ public sealed class BackupFormatTests
     [InlineData("""number":1""", """number":0""")]
     [InlineData("""number":1""", """number":2""")]
     [InlineData("""bytes":""", """bytes":1""")]
-    [InlineData("Entities", "Other")]
-    [InlineData("\"Entities\"", "7")]
     [InlineData("00000000-", "11111111-")]
     public async Task Archive_whose_manifest_is_malformed_or_lists_missing_data_is_invalid(string pattern, string replacement)
     {
@@ -69,7 +67,7 @@ public sealed class BackupFormatTests
 
     [Fact]
     public async Task Archive_format_never_changes() =>
-        Assert.Equal("9DF83A9467FD77D9", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
+        Assert.Equal("3E9B2F7DD712E535", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
 
     [Theory]
     [InlineData(0, 0)]

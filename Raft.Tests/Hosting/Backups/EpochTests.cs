@@ -173,7 +173,8 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
 
         recovered.Reopen();
         follower.Restore(recovered.Blocks(), recovered.Applied);
-        recovered.BackupCommands(1000).ForEach(command => restored.Apply(command));
+        restored.Restore(recovered.Blocks(), recovered.Applied);
+        At(Now + 1000).StartIn(restored.Log);
 
         Assert.All([recovered, follower, restored], static replica =>
         {
@@ -213,7 +214,7 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
     public void New_group_that_repeats_an_import_refuses_the_offsets_of_the_lost_one()
     {
         using Replica lost = new(), fresh = new();
-        var import = new RestoreItems(Guid.NewGuid(), 0, [], [], [], ImportRange.StartOf(1)) { IsImport = true };
+        var import = new StartImport(1);
 
         foreach (var (replica, timestamp) in new[] { (lost, Now), (fresh, Now + 1000) })
         {

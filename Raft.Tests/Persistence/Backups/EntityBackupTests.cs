@@ -40,16 +40,7 @@ public sealed class EntityBackupTests
     }
 
     [Fact]
-    public async Task State_of_an_interrupted_restore_is_not_backed_up()
-    {
-        await using SingleEntityServer interrupted = new();
-        await interrupted.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
-
-        await AssertBackupRefusedAsync(interrupted, "a restore of the entities is unfinished");
-    }
-
-    [Fact]
-    public async Task Backup_contains_all_acknowledged_events_and_restores_only_into_a_new_group()
+    public async Task Backup_contains_all_acknowledged_events_and_restores_into_a_new_group_and_in_place()
     {
         await using SingleEntityServer old = new(), fresh = new();
         var (file, damaged) = (old.Directory["backup.raftbackup"], old.Directory["damaged.raftbackup"]);
@@ -62,26 +53,18 @@ public sealed class EntityBackupTests
 
         var part = Assert.Single(written.Groups).Part;
         var firstOffset = (await old.EventsAsync())[0].Position;
-        Assert.Equal<(long?, long?)>((200, firstOffset + 204), (part.Events, part.LastOffset));
+        Assert.Equal(firstOffset + 204, part.LastOffset);
         await Assert.ThrowsAsync<IOException>(() => old.System.Runtime.Backups.WriteAsync(file));
-        await AssertRestoreRefusedAsync(old, "not of this backup");
         await Assert.ThrowsAsync<InvalidDataException>(() => fresh.System.RestoreAsync(damaged));
         var restored = await fresh.System.RestoreAsync(file);
         Assert.Equal(part, Assert.Single(restored.Groups).Part);
         await AssertSameEntitiesAsync(old, fresh);
 
-        // A second restore does not roll anything back.
-        await fresh.ApplyAsync(Append("gone", 5, 1));
-        await AssertRestoreRefusedAsync(fresh, "already been restored");
-        Assert.Equal(6, await fresh.HighestAsync("gone"));
-
-
-        async Task AssertRestoreRefusedAsync(SingleEntityServer target, string expectedMessage)
-        {
-            var refusal = await Assert.ThrowsAsync<BackupException>(() => target.System.RestoreAsync(file));
-            Assert.Contains(expectedMessage, refusal.Message, StringComparison.Ordinal);
-            Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
-        }
+        await old.ApplyAsync(Append("gone", 5, 1));
+        await old.ApplyAsync(Append("later", 0, 1));
+        await old.System.RestoreAsync(file);
+        await AssertSameEntitiesAsync(fresh, old);
+        Assert.Equal(0, await old.HighestAsync("later"));
     }
 
     private static async Task WriteEntitiesAsync(SingleEntityServer server)

@@ -23,7 +23,6 @@ public sealed class EntityChecksumTests
     [InlineData("repeated write")]
     [InlineData("cleaning")]
     [InlineData("transfer")]
-    [InlineData("backup")]
     [InlineData("scrub")]
     public void Flipped_bit_in_an_overflow_page_is_detected_by_every_reader(string reader)
     {
@@ -54,13 +53,6 @@ public sealed class EntityChecksumTests
                     break;
                 case "transfer":
                     replica.Blocks();
-                    break;
-                case "backup":
-                    using (var view = ((IBackupSource)replica.Log).TakeBackup())
-                    {
-                        _ = view.Blocks().Sum(static block => block.Length);
-                    }
-
                     break;
                 default:
                     _ = replica.Log.Scrub().Sum();

@@ -20,15 +20,13 @@ public sealed class EntityEncodingTests
 
     private static readonly (EntityCommand Command, string Bytes)[] Commands =
     [
-        (Append("a", 0, 1), $"0101 01 0161 0177 00 01 {EventBytes}"),
-        (new DeleteEvents("a", 300), "0102 0161 D804"),
-        (Save, $"0103 {SaveBytes}"),
-        (new DeleteSnapshotRange("a", Id, 0, new SnapshotRange(1, 2, 3, 4)), $"0104 0161 {IdBytes} 00 02040608"),
-        (new ImportEvents("a", 0, [Stored], 2), $"0105 0161 00 01 04 0161 0177 {EventBytes} 02"),
-        (new ImportSnapshotPart(Save), $"0106 {SaveBytes}"),
-        (new RestoreItems(Id, 1, [new("b", 2, 3)], [], [], -1), $"0107 {IdBytes} 01 01 0162 02 03 00 00 01 00 00"),
-        (new RestoreItems(Id, 1, [], [Stored], [], -1), $"0107 {IdBytes} 01 00 01 04 0161 0177 {EventBytes} 00 01 00 00"),
-        (new RestoreItems(Id, 1, [], [], [Save], 4), $"0107 {IdBytes} 01 00 00 01 {SaveBytes} 08 00 00"),
+        (Append("a", 0, 1), $"0201 01 0161 0177 00 01 {EventBytes}"),
+        (new DeleteEvents("a", 300), "0202 0161 D804"),
+        (Save, $"0203 {SaveBytes}"),
+        (new DeleteSnapshotRange("a", Id, 0, new SnapshotRange(1, 2, 3, 4)), $"0204 0161 {IdBytes} 00 02040608"),
+        (new ImportEvents("a", 0, [Stored], 2), $"0205 0161 00 01 04 0161 0177 {EventBytes} 02"),
+        (new ImportSnapshotPart(Save), $"0206 {SaveBytes}"),
+        (new StartImport(1), "0207 01"),
     ];
 
     [Fact]
@@ -43,18 +41,16 @@ public sealed class EntityEncodingTests
     [Trait("Category", LongTest.Category)]
     public void Corrupt_command_returns_a_result_and_changes_nothing_if_rejected()
     {
-        using Replica empty = new(), restoring = new();
-        restoring.Apply(new RestoreItems(Id, 0, [new("a", 0, 0)], [], [], -1));
-        restoring.Commit();
+        using var replica = new Replica();
         foreach (var (command, _) in Commands)
         {
-            var (replica, intact) = (command is RestoreItems ? restoring : empty, EntityCodec.Encode(command));
+            var intact = EntityCodec.Encode(command);
             var before = replica.Store.Totals;
             foreach (var bytes in Damaged(intact))
             {
                 var isRefused = replica.Apply(bytes) is NotAccepted
                     or EventsAppended { Results: [{ Status: EntityWriteStatus.Invalid }] };
-                Assert.True(isRefused ? replica.Store.Totals == before : bytes.Length >= intact.Length && bytes[0] == 1);
+                Assert.True(isRefused ? replica.Store.Totals == before : bytes.Length >= intact.Length && bytes[0] == 2);
 
                 // A corrupt command must not break later commands either.
                 replica.Apply(intact);

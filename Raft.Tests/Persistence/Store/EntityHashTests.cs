@@ -27,7 +27,7 @@ public sealed class EntityHashTests
     public void Hash_equals_a_recomputed_hash_after_restarts_transfers_cleanup_and_upgrades(int seed)
     {
         var random = SeededRandom.Stream((ulong)seed, "hash");
-        var (log, expected) = History(random, isRestored: seed % 2 == 0);
+        var (log, expected) = History(random);
         var replicas = Limits.Select(static limits => new Replica(limits)).ToArray();
         try
         {
@@ -69,7 +69,7 @@ public sealed class EntityHashTests
     {
         using var replica = Sample();
 
-        Assert.Equal("010000010304000000000000003D0EA07CCD70CF07", replica.Canonical());
+        Assert.Equal("010000010304000000003D0EA07CCD70CF07", replica.Canonical());
     }
 
     [Fact]
@@ -102,20 +102,11 @@ public sealed class EntityHashTests
     /// <summary>
     /// Generates a random log, and computes the canonical bytes at each index from scratch with an in-memory store.
     /// </summary>
-    private static (List<EntityCommand> Log, List<string> Canonical) History(SeededRandom random, bool isRestored)
+    private static (List<EntityCommand> Log, List<string> Canonical) History(SeededRandom random)
     {
         var entities = new RandomEntities(random);
         var log = new List<EntityCommand> { new ImportEvents("imported", 0, [new(1, "imported", "w", Event(2))], 9) };
-        Generate(150);
-        if (isRestored)
-        {
-            using var old = new Replica(Limits[^1]);
-            Apply(old, log, log.Count);
-            old.Commit();
-            log = [.. old.BackupCommands(50_000)];
-        }
-
-        Generate(250);
+        Generate(400);
         using var reference = new EntityLog(new MemoryEventStore());
         List<string> canonical = [CanonicalOf(reference)];
         foreach (var command in log)

@@ -44,34 +44,6 @@ public sealed class EntityModelTests
         AssertGarbageIsRemoved(slow, entities);
     }
 
-    [Fact]
-    public void Restore_with_repeated_commands_reproduces_all_events_at_the_same_positions()
-    {
-        var random = SeededRandom.Stream(1, "backup");
-        var entities = new RandomEntities(random);
-        using Replica old = new(new StoreLimits(Cleaning: 0, CleaningFactor: 0)), fresh = new();
-        while (entities.Log.Count < 300)
-        {
-            entities.GenerateCommand();
-        }
-
-        entities.CatchUp(old);
-        old.Commit();
-        foreach (var command in old.BackupCommands(random.Pick(300, 70_000)))
-        {
-            var progress = (RestoreProgress)fresh.Apply(command);
-            Assert.Equal(progress, fresh.Apply(command));
-            Assert.IsType<NotAccepted>(fresh.Apply(command with { Backup = new Guid(1, 0, 0, new byte[8]) }));
-            Assert.Equal(progress.IsComplete, fresh.Ask<EntityResult>(new ReadEntity("a")) is not NotAccepted);
-            Assert.Equal(progress.IsComplete, fresh.Apply(new DeleteEvents("a", 0)) is not NotAccepted);
-        }
-
-        for (var round = 0; round < 10; round++)
-        {
-            entities.Check(fresh);
-        }
-    }
-
     private static void RunRandomStep(SeededRandom random, RandomEntities entities, Replica replica, Replica leader)
     {
         switch (random.Next(10))

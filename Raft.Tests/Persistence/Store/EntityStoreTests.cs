@@ -198,8 +198,8 @@ public sealed class EntityStoreTests
     }
 
     [Theory]
-    [InlineData("user_version = 3", "has format 3")]
-    [InlineData("user_version = 5", "has format 5")]
+    [InlineData("user_version = 4", "has format 4")]
+    [InlineData("user_version = 6", "has format 6")]
     [InlineData("application_id = 0", "is not a Raft.Persistence database")]
     public void Database_from_another_version_or_application_is_rejected(string pragma, string message)
     {

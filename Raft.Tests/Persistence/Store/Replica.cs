@@ -1,5 +1,4 @@
 using Raft.Persistence;
-using Raft.Persistence.Backups;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store.Sqlite;
 using Raft.Tests.Infrastructure;
@@ -123,14 +122,6 @@ internal sealed class Replica : IDisposable
     {
         using var database = new Database(File, isReadOnly: true);
         return database[$"SELECT count(*) FROM {rows}"].Scalar()!.Value;
-    }
-
-    /// <summary>Returns the commands that restore the last committed state.</summary>
-    public List<RestoreItems> BackupCommands(int maxBytes)
-    {
-        using var rows = new SqliteRows(new Database(File, isReadOnly: true));
-        rows.Load();
-        return [.. BackupItems.CommandsOf(rows, maxBytes).Select(static command => command with { Backup = Guid.AllBitsSet })];
     }
 
     public void Dispose()

@@ -100,7 +100,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
             var manifest = await head.ReadAsync(aborted) == RecordKind.Manifest
                 ? ArchiveFormat.ReadManifest(head.Payload)
                 : throw new InvalidDataException("the archive must be preceded by its manifest; use 'raftctl backup restore'");
-            response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, () => body, options, aborted));
+            response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, body, options, aborted));
         }
         catch (InvalidDataException invalid)
         {

@@ -48,7 +48,6 @@ internal static class ArchiveFormat
         foreach (var group in manifest.Groups)
         {
             Require(group is { Name.Length: > 0 } && names.Add(group.Name), "a group has no name of its own");
-            Require(Enum.IsDefined(group.Kind), $"group '{group.Name}' has the unknown kind {group.Kind}");
             Require(
                 group.Part is { Index: >= 0, Version: >= 0, LogTime: >= 0, Bytes: >= 0 and <= MaxPartBytes }
                     && group.Part.Number > lastNumber,

@@ -1,3 +1,4 @@
+using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Backups.Stores;
@@ -17,10 +18,9 @@ public sealed class BackupClient
     // Null for a client that writes backups as POST /backup sends them: neither compressed nor encrypted.
     private readonly ObjectCodec? _codec;
 
-    // Entities come last. A restore locks them first, so the application finds them unavailable until everything is restored.
     internal BackupClient(IEnumerable<GroupBackup> groups, ObjectCodec? codec = null)
     {
-        _groups = [.. groups.OrderBy(static group => group.Kind == BackupGroupKind.Entities)];
+        _groups = [.. groups];
         _codec = codec;
     }
 
@@ -93,9 +93,10 @@ public sealed class BackupClient
     /// <summary>
     /// Verifies an archive, then replaces the state of the groups of the same names with it. <b>Their current state is lost.</b>
     /// No group changes until the servers have shown that they can read and hold the states of all.
-    /// Entities must be empty. Keep clients away until the call returns, and repeat it after an interruption.
+    /// Keep clients away until the call returns, and repeat it after an interruption. Afterwards, restart the processes that
+    /// host persistent actors, because an idle actor still responds from its memory.
     /// </summary>
-    /// <param name="archive">A seekable stream, positioned at the start of the archive. It is read up to three times.</param>
+    /// <param name="archive">A seekable stream, positioned at the start of the archive. It is read twice.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Interrupts the restore.</param>
     /// <returns>The groups that were restored, or that a dry run would restore.</returns>
@@ -115,22 +116,9 @@ public sealed class BackupClient
             : throw new ArgumentException(
                 "The archive is verified first, so it must be seekable; copy it to a file.", nameof(archive));
         var manifest = await VerifyWithAsync(Codec, archive, cancellationToken).ConfigureAwait(false);
-        Stream? pass = null;
-        try
-        {
-            return await RestoreAsync(manifest, Rewind, options ?? new(), cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            pass?.Dispose();
-        }
-
-        Stream Rewind()
-        {
-            pass?.Dispose();
-            archive.Position = start;
-            return pass = Codec.DecodeBackup(archive);
-        }
+        archive.Position = start;
+        using var decoded = Codec.DecodeBackup(archive);
+        return await RestoreAsync(manifest, decoded, options ?? new(), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -174,42 +162,42 @@ public sealed class BackupClient
         }
     }
 
-    /// <summary>Returns whether a restore may read the archive a second time, because entities are not staged.</summary>
-    internal static bool NeedsSecondPass(BackupManifest manifest) =>
-        manifest.Groups.Any(static group => group.Kind == BackupGroupKind.Entities);
-
     /// <summary>Restores an archive. No group changes until the states of all groups are known to work and to fit.</summary>
     /// <param name="manifest">The archive's manifest.</param>
-    /// <param name="open">Returns a stream at the start of the archive. It is called again after the whole first pass.</param>
+    /// <param name="stream">The decoded archive, at its start.</param>
     /// <param name="options">The options.</param>
     /// <param name="cancellationToken">Interrupts the restore.</param>
     internal async Task<BackupManifest> RestoreAsync(
-        BackupManifest manifest, Func<Stream> open, RestoreOptions options, CancellationToken cancellationToken)
+        BackupManifest manifest, Stream stream, RestoreOptions options, CancellationToken cancellationToken)
     {
         var run = new RestoreRun(manifest, options, Environment.Time, cancellationToken);
         await using var disposal = run.ConfigureAwait(false);
         var plans = await PlanAsync(manifest, run).ConfigureAwait(false);
-        var archive = run.Read(open());
-        await ForEachAsync(RaftOutcome.NotDone, plan => plan.PrepareAsync(archive)).ConfigureAwait(false);
+        var archive = run.Read(stream);
+        await ForEachAsync(RaftOutcome.NotDone, plan => run.PrepareAsync(plan.Upload, plan.Group.Part, archive))
+            .ConfigureAwait(false);
         await RunStepAsync(plans[^1].Group, RaftOutcome.NotDone, () => archive.ReadToManifestAsync(cancellationToken))
             .ConfigureAwait(false);
-        await ForEachAsync(RaftOutcome.NotDone, static plan => plan.ConfirmAsync()).ConfigureAwait(false);
+        await ForEachAsync(RaftOutcome.NotDone, static plan => plan.Upload.RenewAsync()).ConfigureAwait(false);
         if (!options.IsDryRun)
         {
-            archive = run.Read(open());
-            await ForEachAsync(RaftOutcome.Unknown, static plan => plan.BeginAsync()).ConfigureAwait(false);
-            await ForEachAsync(RaftOutcome.Unknown, plan => plan.CompleteAsync(archive)).ConfigureAwait(false);
-            await ForEachAsync(RaftOutcome.Unknown, static plan => plan.EndAsync()).ConfigureAwait(false);
+            await ForEachAsync(RaftOutcome.Unknown, static plan => plan.Upload.CompleteAsync(plan.Group.IsForeign))
+                .ConfigureAwait(false);
+
+            // A group that has waited for its restore serves only after all groups are replaced.
+            await ForEachAsync(RaftOutcome.Unknown, plan => plan.Configuration.IsAwaitingRestore
+                ? plan.Target.OpenAsync(plan.Configuration.Identity, options.RetryTimeout, cancellationToken)
+                : Task.CompletedTask).ConfigureAwait(false);
         }
 
         return manifest with { Groups = [.. plans.Select(static planned => planned.Group)] };
 
         async Task ForEachAsync(RaftOutcome outcome, Func<RestorePlan, Task> step)
         {
-            foreach (var (group, plan) in plans)
+            foreach (var plan in plans)
             {
-                run.Activity = outcome == RaftOutcome.NotDone ? $"preparing {group.Name}" : $"restoring {group.Name}";
-                await RunStepAsync(group, outcome, () => step(plan)).ConfigureAwait(false);
+                run.Activity = outcome == RaftOutcome.NotDone ? $"preparing {plan.Group.Name}" : $"restoring {plan.Group.Name}";
+                await RunStepAsync(plan.Group, outcome, () => step(plan)).ConfigureAwait(false);
             }
         }
     }
@@ -307,9 +295,9 @@ public sealed class BackupClient
         }
     }
 
-    private async Task<List<(BackupGroup Group, RestorePlan Plan)>> PlanAsync(BackupManifest manifest, RestoreRun run)
+    private async Task<List<RestorePlan>> PlanAsync(BackupManifest manifest, RestoreRun run)
     {
-        var plans = new List<(BackupGroup, RestorePlan)>();
+        var plans = new List<RestorePlan>();
         foreach (var group in SelectSources(manifest, run.Options))
         {
             await RunStepAsync(group, RaftOutcome.NotDone, async () =>
@@ -317,38 +305,22 @@ public sealed class BackupClient
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
                     $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, or "
                     + "name the groups to restore");
-                if (target.Kind != group.Kind)
-                {
-                    throw new BackupException($"its kind is {group.Kind} in the backup, but {target.Kind} in the cluster");
-                }
-
-                var plan = await target.PlanRestoreAsync(group, run).ConfigureAwait(false);
+                var upload = await run.PlanUploadAsync(group, target.Client).ConfigureAwait(false);
                 var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
                 if (group.IsForWaitingGroup && !configuration.IsAwaitingRestore)
                 {
                     throw new BackupException(CompleteRestore.NoLongerWaits);
                 }
 
-                if (configuration.IsAwaitingRestore)
-                {
-                    plan = plan with
-                    {
-                        EndAsync = () =>
-                            target.OpenAsync(configuration.Identity, run.Options.RetryTimeout, run.CancellationToken),
-                    };
-                }
-
                 var isForeign = configuration.Identity.ToString() != group.Identity;
-                var isPausedAsCopy = isForeign && target.IsTyped();
-                if (isForeign)
-                {
-                    run.ForeignGroups.Add(group.Name);
-                }
-
-                plans.Add((group with { IsForeign = isForeign, IsPausedAsCopy = isPausedAsCopy }, plan));
+                var restored = group with { IsForeign = isForeign, IsPausedAsCopy = isForeign && target.IsTyped() };
+                plans.Add(new RestorePlan(restored, target, configuration, upload));
             }).ConfigureAwait(false);
         }
 
         return plans;
     }
+
+    /// <summary>One group of a backup, the group that it replaces, that group's configuration, and the upload to it.</summary>
+    private sealed record RestorePlan(BackupGroup Group, GroupBackup Target, Configuration Configuration, GroupRestore Upload);
 }

@@ -14,9 +14,8 @@ public sealed record BackupManifest(
 
 /// <summary>One group in a backup.</summary>
 /// <param name="Name">The group's name.</param>
-/// <param name="Kind">How the group stores its state.</param>
 /// <param name="Part">The part of the archive that holds the group's state.</param>
-public sealed record BackupGroup(string Name, BackupGroupKind Kind, BackupPart Part)
+public sealed record BackupGroup(string Name, BackupPart Part)
 {
     /// <summary>The group's identity, which distinguishes it from other clusters' groups of the same name.</summary>
     public string Identity { get; init; } = string.Empty;
@@ -53,17 +52,6 @@ public sealed record BackupGroup(string Name, BackupGroupKind Kind, BackupPart P
     internal bool IsDoubtful => Unconfirmed is not (null or Confirmation.NotHashableReason);
 }
 
-/// <summary>How a group in a backup stores its state. It can be restored only into a group of the same kind.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<BackupGroupKind>))]
-public enum BackupGroupKind
-{
-    /// <summary>The snapshot of a state machine, such as your own, dictionaries or locks.</summary>
-    Snapshot,
-
-    /// <summary>The events and snapshots of persistent actors.</summary>
-    Entities,
-}
-
 /// <summary>A point-in-time copy of a group's state.</summary>
 /// <param name="Number">The part's number in the archive, which also counts the parts of failed attempts.</param>
 /// <param name="Index">The index of the last log entry that the copy includes.</param>
@@ -84,9 +72,6 @@ public sealed record BackupPart(int Number, long Index, int Version, long Bytes,
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsStale { get; init; }
-
-    /// <summary>The number of events; null unless the part holds entities.</summary>
-    public long? Events { get; init; }
 
     /// <summary>
     /// The last offset that had been assigned to an event; null unless the part holds entities. A projection that is beyond it

@@ -36,8 +36,7 @@ public sealed record RestoreOptions : BackupOptions
 /// <param name="Activity">The current group, and what it is waiting for, if anything.</param>
 /// <param name="Bytes">The number of bytes of the archive that have been written or read.</param>
 /// <param name="Fraction">
-/// The completed share, from 0 to 1. A backup gives each group the same share, and estimates its progress in it. A restore
-/// of entities counts twice: while it prepares, and while it restores.
+/// The completed share, from 0 to 1. A backup gives each group the same share, and estimates its progress in it.
 /// </param>
 public sealed record BackupProgress(string Activity, long Bytes, double Fraction);
 

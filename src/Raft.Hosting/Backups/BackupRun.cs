@@ -46,7 +46,7 @@ internal sealed class BackupRun(
         var identity = string.Empty;
         await RetryAsync(async _ => identity = await group.GetIdentityAsync(cancellationToken).ConfigureAwait(false))
             .ConfigureAwait(false);
-        return new BackupGroup(group.Name, group.Kind, Current)
+        return new BackupGroup(group.Name, Current)
         {
             Identity = identity,
             StateMachine = _stateMachine,

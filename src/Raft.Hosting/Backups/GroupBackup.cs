@@ -1,39 +1,20 @@
 namespace Raft.Backups;
 
-/// <summary>The steps that restore one group. Each runs for all groups before the next one does.</summary>
-/// <param name="PrepareAsync">
-/// Shows that the group's part, which follows the reader's position, works and fits. It changes nothing.
-/// </param>
-/// <param name="CompleteAsync">Replaces the state. It may read the part again, from a second reader.</param>
-internal sealed record RestorePlan(Func<ArchiveReader, Task> PrepareAsync, Func<ArchiveReader, Task> CompleteAsync)
-{
-    /// <summary>Checks that the preparation is still valid, just before the first change.</summary>
-    public required Func<Task> ConfirmAsync { get; init; }
-
-    /// <summary>Keeps the application away from the group, before any group is replaced.</summary>
-    public Func<Task> BeginAsync { get; init; } = static () => Task.CompletedTask;
-
-    /// <summary>Lets a group that has waited for its restore serve, after all groups are replaced.</summary>
-    public Func<Task> EndAsync { get; init; } = static () => Task.CompletedTask;
-}
-
-/// <summary>Backs up and restores one kind of group.</summary>
-internal abstract class GroupBackup(string name, BackupGroupKind kind)
+/// <summary>Backs up a group as a snapshot of its state machine, whether that is in memory or on disk.</summary>
+internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClient> client)
 {
     private static readonly TimeSpan OpenPollInterval = TimeSpan.FromMilliseconds(20);
 
     public string Name => name;
 
-    public BackupGroupKind Kind => kind;
-
     /// <summary>Returns whether the group has a typed state machine, and thus timers and an outbox.</summary>
     public Func<bool> IsTyped { get; init; } = static () => false;
 
     /// <summary>The client of the group.</summary>
-    public abstract RaftClient Client { get; }
+    public RaftClient Client => client();
 
-    /// <summary>The <see cref="OpenExport.Selection"/> of the group's part.</summary>
-    public virtual ReadOnlyMemory<byte> Selection => default;
+    /// <summary>Reads <see cref="BackupPart.LastOffset"/> from a snapshot's first block; null without entities.</summary>
+    public Func<ReadOnlyMemory<byte>, long>? ReadLastOffset { get; init; }
 
     /// <summary>Returns the group's identity, from any of its servers.</summary>
     /// <exception cref="RaftRequestException">No server responded that knows it.</exception>
@@ -78,18 +59,20 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
             new DeadlineExceeded(RaftOutcome.Unknown, Attempts: 1, "its leader has committed no change of the configuration"));
     }
 
-    /// <summary>Enumerates the blocks of a part, and returns what the manifest says of them beyond their size.</summary>
-    public virtual async Task<(long? Events, long? LastOffset)> SummarizeAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks)
-    {
-        await blocks.LongCountAsync().ConfigureAwait(false);
-        return default;
-    }
-
     /// <summary>Writes the group's part.</summary>
-    public abstract Task WriteAsync(BackupRun run);
+    public Task WriteAsync(BackupRun run) => run.RetryAsync(async attempt =>
+    {
+        var export = await StateExport.OpenAsync(system, Client, includesSessions: false, attempt, run).ConfigureAwait(false);
+        var status = await export.TryAskAsync<RaftStatus>(new GetStatus(), run.CancellationToken).ConfigureAwait(false);
+        await run.BeginPartAsync(export).ConfigureAwait(false);
+        long? lastOffset = null;
+        await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
+        {
+            lastOffset ??= ReadLastOffset?.Invoke(block);
+            await run.WriteBlockAsync(block).ConfigureAwait(false);
+            run.Estimate(run.Current.Bytes, status?.Snapshot.Size ?? 0);
+        }
 
-    /// <summary>Checks what the manifest alone can show, without changing the group.</summary>
-    /// <exception cref="BackupException">The backup does not fit the group.</exception>
-    /// <exception cref="RaftRequestException">The group did not respond.</exception>
-    public abstract Task<RestorePlan> PlanRestoreAsync(BackupGroup source, RestoreRun run);
+        await run.CompleteAsync(export, run.Current with { LastOffset = lastOffset }).ConfigureAwait(false);
+    });
 }

@@ -27,19 +27,16 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
 
     public RestoreChecks Checks { get; } = new(options.RetryTimeout, token);
 
-    /// <summary>The names of the groups for which <see cref="BackupGroup.IsForeign"/> holds.</summary>
-    public HashSet<string> ForeignGroups { get; } = [];
-
     /// <inheritdoc cref="BackupProgress.Activity" />
     public string Activity { get; set; } = string.Empty;
 
     /// <summary>Returns a reader that reports progress, and keeps the uploads of earlier groups from expiring.</summary>
     public ArchiveReader Read(Stream archive) => new(archive) { OnRecord = OnRecordAsync };
 
-    /// <summary>Plans the restore of a snapshot, which is uploaded to its group.</summary>
+    /// <summary>Checks what the manifest alone can show, and returns the upload, which has not begun.</summary>
     /// <param name="source">The backup's group.</param>
     /// <param name="client">The client of the group whose state is replaced.</param>
-    public async Task<RestorePlan> PlanUploadAsync(BackupGroup source, RaftClient client)
+    public async Task<GroupRestore> PlanUploadAsync(BackupGroup source, RaftClient client)
     {
         var part = source.Part;
         await RequireVersionAsync(client, part.Version).ConfigureAwait(false);
@@ -51,28 +48,26 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         };
         _uploads.Add(upload);
         await upload.CheckAsync(source.StateMachine).ConfigureAwait(false);
-        return new RestorePlan(PrepareAsync, _ => upload.CompleteAsync(ForeignGroups.Contains(source.Name)))
+        return upload;
+    }
+
+    /// <summary>Uploads the part that follows the reader's position, to show that it works and fits. No state changes.</summary>
+    public async Task PrepareAsync(GroupRestore upload, BackupPart part, ArchiveReader archive)
+    {
+        await foreach (var block in archive.BlocksOfAsync(part, token).ConfigureAwait(false))
         {
-            ConfirmAsync = upload.RenewAsync,
-        };
-
-        async Task PrepareAsync(ArchiveReader archive)
-        {
-            await foreach (var block in archive.BlocksOfAsync(part, token).ConfigureAwait(false))
-            {
-                await upload.WriteAsync(block).ConfigureAwait(false);
-            }
-
-            // Trying a state on disk can take longer than an upload may be idle.
-            var preparing = upload.PrepareAsync();
-            while (await Task.WhenAny(preparing, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != preparing)
-            {
-                token.ThrowIfCancellationRequested();
-                await RenewAllAsync().ConfigureAwait(false);
-            }
-
-            await preparing.ConfigureAwait(false);
+            await upload.WriteAsync(block).ConfigureAwait(false);
         }
+
+        // Trying a state on disk can take longer than an upload may be idle.
+        var preparing = upload.PrepareAsync();
+        while (await Task.WhenAny(preparing, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != preparing)
+        {
+            token.ThrowIfCancellationRequested();
+            await RenewAllAsync().ConfigureAwait(false);
+        }
+
+        await preparing.ConfigureAwait(false);
     }
 
     private Task<T> RequestAsync<T>(RaftClient client, IRaftRequest request) =>

@@ -49,11 +49,11 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
     /// </summary>
     /// <param name="system">The client's actor system.</param>
     /// <param name="client">The Raft group's client.</param>
-    /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
+    /// <param name="includesSessions">See <see cref="OpenExport.IncludesSessions"/>.</param>
     /// <param name="attempt">The number of earlier attempts. Each begins with another replica.</param>
     /// <param name="run">The backup.</param>
     public static async Task<StateExport> OpenAsync(
-        ActorSystem system, RaftClient client, ReadOnlyMemory<byte> selection, int attempt, BackupRun run)
+        ActorSystem system, RaftClient client, bool includesSessions, int attempt, BackupRun run)
     {
         var cancellationToken = run.CancellationToken;
         var verified = await run.VerifyLeaderAsync(client).ConfigureAwait(false);
@@ -84,12 +84,12 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
                 continue;
             }
 
-            var witness = new WitnessState(selection) { Exporter = replica.Id, Export = client.Environment.NewId() };
+            var witness = new WitnessState(includesSessions) { Exporter = replica.Id, Export = client.Environment.NewId() };
             var witnessed = verified is null
                 ? new SnapshotNotFound("the group had no leader")
                 : await WitnessAsync(client, witness, cancellationToken).ConfigureAwait(false);
             var required = witnessed is StateWitnessed entry ? new LeaderVerified(entry.Term, entry.Index) : verified;
-            var open = new OpenExport(witness.Export, members.Configuration.Identity, required ?? AnyState, selection);
+            var open = new OpenExport(witness.Export, members.Configuration.Identity, required ?? AnyState, includesSessions);
             var response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
 
             // A follower learns the commit index a moment after the leader.

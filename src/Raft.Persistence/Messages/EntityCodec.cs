@@ -8,7 +8,7 @@ namespace Raft.Persistence.Messages;
 /// </summary>
 internal static class EntityCodec
 {
-    public const byte Version = 1;
+    public const byte Version = 2;
 
     public static byte[] Encode(EntityCommand command) => Encode(command, WriteCommand);
 
@@ -23,8 +23,8 @@ internal static class EntityCodec
     /// </summary>
     public static bool IsDeletion(ReadOnlySpan<byte> command) => command is [Version, 2 or 4, ..];
 
-    /// <summary>Returns whether the bytes start a <see cref="RestoreItems"/> command.</summary>
-    public static bool IsRestore(ReadOnlySpan<byte> command) => command is [Version, 7, ..];
+    /// <summary>Returns whether the bytes start a <see cref="StartImport"/> command.</summary>
+    public static bool IsStartOfImport(ReadOnlySpan<byte> command) => command is [Version, 7, ..];
 
     public static EntityQuery DecodeQuery(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadQuery);
 
@@ -86,16 +86,9 @@ internal static class EntityCodec
                 writer.Byte(6);
                 writer.Save(import.Save);
                 break;
-            case RestoreItems items:
+            case StartImport start:
                 writer.Byte(7);
-                writer.Id(items.Backup);
-                writer.Index(items.After);
-                writer.List(items.Entities, EntityFields.Restored);
-                writer.List(items.Events, EntityFields.Stored);
-                writer.List(items.Parts, EntityFields.Save);
-                writer.Signed(items.EndPosition);
-                items.Gaps.Write(ref writer);
-                writer.Bool(items.IsImport);
+                writer.Index(start.Range);
                 break;
             default:
                 throw new ArgumentException($"{command.GetType().Name} has no binary encoding.", nameof(command));
@@ -110,17 +103,7 @@ internal static class EntityCodec
         4 => new DeleteSnapshotRange(reader.Text(), reader.Id(), reader.Index(), reader.Range()),
         5 => new ImportEvents(reader.Text(), reader.Index(), reader.List(EntityFields.Stored), reader.Index()),
         6 => new ImportSnapshotPart(reader.Save()),
-        7 => new RestoreItems(
-            reader.Id(),
-            reader.Index(),
-            reader.List(EntityFields.Restored),
-            reader.List(EntityFields.Stored),
-            reader.List(EntityFields.Save),
-            reader.Signed())
-        {
-            Gaps = OffsetGaps.Read(ref reader),
-            IsImport = reader.Bool(),
-        },
+        7 => new StartImport(reader.Index()),
         var kind => throw new MalformedMessageException($"{kind} is no kind of command"),
     };
 
@@ -271,10 +254,9 @@ internal static class EntityCodec
                 writer.Byte(76);
                 writer.Index(written.ImportedTo);
                 break;
-            case RestoreProgress progress:
+            case ImportStarted started:
                 writer.Byte(77);
-                writer.Index(progress.Items);
-                writer.Bool(progress.IsComplete);
+                writer.Index(started.LastPosition);
                 break;
             case VersionedResult versioned:
                 writer.Byte(78);
@@ -310,7 +292,7 @@ internal static class EntityCodec
         74 => new EntityPage(reader.List((ref items) => items.Text()), reader.Index()),
         75 => new EntityStatistics(reader.Index(), reader.Index(), reader.Index(), reader.Index()),
         76 => new WrittenSinceImport(reader.Index()),
-        77 => new RestoreProgress(reader.Index(), reader.Bool()),
+        77 => new ImportStarted(reader.Index()),
         _ => throw new MalformedMessageException($"{kind} is not a known kind of result"),
     };
 }

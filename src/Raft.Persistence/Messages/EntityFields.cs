@@ -126,15 +126,6 @@ internal static class EntityFields
     public static SaveSnapshotPart Save(this ref WireReader reader) => new(
         reader.Text(), reader.Id(), reader.Index(), reader.Header(), reader.Int(), reader.Bytes());
 
-    public static void Restored(this ref WireWriter writer, RestoredEntity entity)
-    {
-        writer.Text(entity.Entity);
-        writer.Index(entity.DeletedTo);
-        writer.Index(entity.Highest);
-    }
-
-    public static RestoredEntity Restored(this ref WireReader reader) => new(reader.Text(), reader.Index(), reader.Index());
-
     public static void Result(this ref WireWriter writer, WriteResult result)
     {
         writer.Byte((byte)result.Status);

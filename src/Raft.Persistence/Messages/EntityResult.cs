@@ -30,7 +30,7 @@ internal readonly record struct WriteResult(EntityWriteStatus Status, long Highe
 /// <summary>The result of a command or a query. Any request may result in <see cref="NotAccepted"/>.</summary>
 internal abstract record EntityResult;
 
-/// <summary>Nothing was changed: the request is malformed, or a backup is still being restored into the group.</summary>
+/// <summary>Nothing was changed: the request is malformed, or belongs to a history that the group has lost.</summary>
 internal sealed record NotAccepted(string Reason) : EntityResult;
 
 /// <summary>One result per write, in the order of the writes.</summary>

@@ -11,6 +11,9 @@ internal static class ImportRange
     // exactly representable as JSON numbers.
     private const long Size = 1_000_000_000_000_000;
 
+    /// <summary>The highest range that an import may start. It leaves room for the positions of later events.</summary>
+    public const long Highest = (long.MaxValue / 2 / Size) - 1;
+
     public static long Of(long position) => position / Size;
 
     /// <summary>The position before a range's first event.</summary>

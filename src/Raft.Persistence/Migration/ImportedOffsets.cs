@@ -16,42 +16,24 @@ internal static class ImportedOffsets
         EntityClient target, long[] sourceRanges, ImportOptions options, CancellationToken cancellationToken)
     {
         // The servers may be starting together with this process.
-        var statistics = await ReadStatisticsAsync(target.Now + options.Timeout).ConfigureAwait(false);
-        if (statistics is not { Entities: 0, LastPosition: 0, Changes: 0 })
+        var statistics = await target
+            .ReadAsync<EntityStatistics>(new ReadStatistics(), target.Now + options.Timeout, cancellationToken)
+            .ConfigureAwait(false);
+        var lastPosition = statistics.LastPosition;
+        if (statistics is { Entities: 0, LastPosition: 0, Changes: 0 })
         {
-            if (!options.AllowOverlappingOffsets && sourceRanges.Contains(ImportRange.Of(statistics.LastPosition)))
-            {
-                throw new RaftPersistenceException(
-                    $"Group {target.Name} already has {statistics.Entities} entities "
-                    + $"and offsets up to {statistics.LastPosition}, which a query could not distinguish "
-                    + "from the source's offsets. Import into new servers, before any persistent actor starts. Or "
-                    + $"set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection "
-                    + "yourself.");
-            }
-
-            return;
+            var start = new StartImport(sourceRanges.Max() + 1);
+            lastPosition = (await target.ApplyAsync<ImportStarted>(start, null, cancellationToken).ConfigureAwait(false))
+                .LastPosition;
         }
 
-        // Restoring an empty backup sets the last position.
-        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], ImportRange.StartOf(sourceRanges.Max() + 1))
+        if (!options.AllowOverlappingOffsets && sourceRanges.Contains(ImportRange.Of(lastPosition)))
         {
-            IsImport = true,
-        };
-        try
-        {
-            await target.ApplyAsync<RestoreProgress>(start, null, cancellationToken).ConfigureAwait(false);
+            throw new RaftPersistenceException(
+                $"Group {target.Name} already has {statistics.Entities} entities and offsets up to {lastPosition}, which a query "
+                + "could not distinguish from the source's offsets. Import into new servers, before any persistent actor starts. "
+                + $"Or set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection yourself.");
         }
-        catch (RaftPersistenceException)
-        {
-            // The group refuses the command if a concurrent run has started the range first.
-            if ((await ReadStatisticsAsync(null).ConfigureAwait(false)).LastPosition < start.EndPosition)
-            {
-                throw;
-            }
-        }
-
-        Task<EntityStatistics> ReadStatisticsAsync(TimeSpan? deadline) =>
-            target.ReadAsync<EntityStatistics>(new ReadStatistics(), deadline, cancellationToken);
     }
 
     /// <summary>

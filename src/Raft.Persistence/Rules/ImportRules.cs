@@ -9,6 +9,25 @@ namespace Raft.Persistence.Rules;
 /// </summary>
 internal static class ImportRules
 {
+    public static EntityResult Start(IEventStore store, StartImport start, long term, long timestamp)
+    {
+        if (start.Range > ImportRange.Highest)
+        {
+            return new NotAccepted($"the range of offsets {start.Range} is above {ImportRange.Highest}");
+        }
+
+        if (store.Totals is { Entities: 0, LastPosition: 0, Changes: 0 })
+        {
+            var position = ImportRange.StartOf(start.Range);
+            store.Totals = new Totals(0, position, Changes: 1, default(OffsetGaps).With(new OffsetGap(0, position)));
+
+            // A lost group may have imported the same journal, and issued offsets in the same range.
+            EpochRules.StartEpoch(store, new Epoch { Cause = EpochCause.Bootstrap, Timestamp = timestamp, Term = term });
+        }
+
+        return new ImportStarted(store.Totals.LastPosition);
+    }
+
     public static EntityResult Import(IEventStore store, ImportEvents import)
     {
         if (Validate(import) is { } problem)

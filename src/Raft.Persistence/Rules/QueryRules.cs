@@ -26,7 +26,6 @@ internal static class QueryRules
 
     public static EntityResult Execute(IEventRows rows, EntityQuery query) => query switch
     {
-        _ when rows.Totals.IsRestoring => RestoreRules.Unfinished,
         ReadVersioned read =>
             new VersionedResult(
                 new(rows.Totals.Gaps.End, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),

@@ -11,20 +11,10 @@ namespace Raft.Persistence.Store;
 /// <param name="Changes">
 /// The last change stamp assigned. Every change other than an appended event takes the next stamp.
 /// </param>
-/// <param name="Backup">The ID of the backup that the group was restored from, or empty.</param>
-/// <param name="RestoredItems">The number of items of that backup restored so far.</param>
-/// <param name="IsRestoring">Whether the restore is still in progress.</param>
 /// <param name="Gaps">The positions that epochs have skipped.</param>
 /// <param name="TermGap">The positions that the latest term has skipped.</param>
 internal readonly record struct Totals(
-    long Entities,
-    long LastPosition,
-    long Changes,
-    Guid Backup,
-    long RestoredItems,
-    bool IsRestoring,
-    OffsetGaps Gaps = default,
-    TermGap TermGap = default)
+    long Entities, long LastPosition, long Changes, OffsetGaps Gaps = default, TermGap TermGap = default)
 {
     /// <summary>The position before the next event's.</summary>
     public long End => Math.Max(LastPosition, Math.Max(Gaps.End, TermGap.Offsets.Before));

@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol.Serialization;
 using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Transfer;
@@ -18,14 +17,7 @@ internal sealed class IncomingEvents(IEventStore store) : IStateMachineRestore
 
     public void Add(ReadOnlyMemory<byte> block)
     {
-        var reader = new WireReader(block);
-        if (reader.Byte() is not TransferFormat.Version and var version)
-        {
-            throw new InvalidDataException(
-                $"The entity state transfer has format {version}, but this version reads only format "
-                    + $"{TransferFormat.Version}. Upgrade this server.");
-        }
-
+        var reader = TransferFormat.Open(block);
         for (; reader.Remaining > 0; _items++)
         {
             ApplyItem(TransferFormat.Read(ref reader));

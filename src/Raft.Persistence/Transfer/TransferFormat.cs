@@ -20,7 +20,31 @@ internal sealed record TransferEnd(long Items);
 /// </summary>
 internal static class TransferFormat
 {
-    public const byte Version = 2;
+    public const byte Version = 3;
+
+    /// <summary>Returns a reader of a block's items.</summary>
+    /// <exception cref="InvalidDataException">The block has another format.</exception>
+    public static WireReader Open(ReadOnlyMemory<byte> block)
+    {
+        var reader = new WireReader(block);
+        if (reader.Byte() is not Version and var version)
+        {
+            throw new InvalidDataException(
+                $"The entities have format {version}, but this version reads only format {Version}. Use the version of "
+                + "RaftAkka that wrote them.");
+        }
+
+        return reader;
+    }
+
+    /// <summary>Reads the position of the last event from the first block of a state.</summary>
+    public static long ReadLastPosition(ReadOnlyMemory<byte> firstBlock)
+    {
+        var reader = Open(firstBlock);
+        return Read(ref reader) is TransferBegin begin
+            ? begin.Totals.LastPosition
+            : throw new InvalidDataException("The entities do not begin with their counters.");
+    }
 
     public static void Write(ref WireWriter writer, object item)
     {
@@ -33,9 +57,6 @@ internal static class TransferFormat
                 writer.Index(begin.Totals.Entities);
                 writer.Index(begin.Totals.LastPosition);
                 writer.Index(begin.Totals.Changes);
-                writer.Id(begin.Totals.Backup);
-                writer.Index(begin.Totals.RestoredItems);
-                writer.Bool(begin.Totals.IsRestoring);
                 begin.Totals.Gaps.Write(ref writer);
                 begin.Totals.TermGap.Write(ref writer);
                 break;
@@ -90,9 +111,7 @@ internal static class TransferFormat
     {
         1 => new TransferBegin(
             new StateMark(reader.Index(), reader.Index()),
-            new Totals(
-                reader.Index(), reader.Index(), reader.Index(), reader.Id(), reader.Index(), reader.Bool(),
-                OffsetGaps.Read(ref reader), TermGap.Read(ref reader))),
+            new Totals(reader.Index(), reader.Index(), reader.Index(), OffsetGaps.Read(ref reader), TermGap.Read(ref reader))),
         2 => new EntityHead(reader.Index(), reader.Text())
         {
             Last = reader.Index(),

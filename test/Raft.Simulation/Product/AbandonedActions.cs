@@ -44,7 +44,7 @@ internal static class AbandonedActions
             whole.WriteTo(stream);
             stream.Position = 0;
             var options = new RestoreOptions { RetryTimeout = RetryTimeout };
-            var restore = new BackupClient([service.Backup]).RestoreAsync(manifest, () => stream, options, default);
+            var restore = new BackupClient([service.Backup]).RestoreAsync(manifest, stream, options, default);
             await stream.AwaitEndAsync(run.Cluster, restore);
             await run.WaitAsync();
         }

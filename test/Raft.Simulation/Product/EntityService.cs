@@ -1,9 +1,7 @@
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence.Query;
-using Raft.Backups;
 using Raft.Persistence;
-using Raft.Persistence.Backups;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Query;
@@ -29,16 +27,8 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
 
     public override bool IsDurable => true;
 
-    public override GroupBackup Backup => new EntityGroupBackup(System, Admin, _client);
-
     public override string? FindUnfinished() =>
         Peek(Group.Leader!, Keys[0]).SequenceEqual(_projected) ? null : "the projection is stalled";
-
-    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>
-    [
-        .. blocks.SelectMany(static block => ((RestoreItems)EntityCodec.DecodeCommand(block)).Events)
-            .Where(stored => stored.Entity == key.Name).Select(WriteOf),
-    ];
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) =>
         new EntityLog(replica is null ? new MemoryEventStore() : new Store(replica), feed);

@@ -37,7 +37,7 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     public RaftClient Admin { get; private set; } = null!;
 
     /// <summary>The way to back the service up.</summary>
-    public virtual GroupBackup Backup => new SnapshotBackup(System, name, () => Admin);
+    public GroupBackup Backup => new(System, name, () => Admin);
 
     public BackupRules Backups => field ??= new BackupRules(this);
 

@@ -26,9 +26,6 @@ internal sealed class RestoreRequests(
     // No disk is this large, and multiples of it cannot overflow.
     private const long MaxCheckedBytes = 1L << 56;
 
-    private const string EntitiesUnsupported =
-        "the group holds entities, which cannot be replaced by a snapshot; restore a backup of entities into an empty group";
-
     private static readonly TimeSpan CompactionRetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly List<(CompleteRestore Request, IActorRef Client)> _awaitingCheck = [];
@@ -53,9 +50,6 @@ internal sealed class RestoreRequests(
         var settings = state.Settings;
         switch (request)
         {
-            case BeginRestore when machine.Profile.HasOwnBackup:
-                effects.Tell(sender, new RestoreRefused(EntitiesUnsupported, RaftOutcome.NotDone));
-                break;
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
                 effects.Tell(sender, new InvalidRequest("there is nothing to restore"));
                 break;

@@ -10,9 +10,6 @@ internal sealed record StateMachineCreated(
     /// <summary>Whether the state is on disk, so that <see cref="StateOpened"/> follows.</summary>
     public bool IsDurable { get; init; }
 
-    /// <inheritdoc cref="AppliedState.HasOwnBackup" />
-    public bool HasOwnBackup { get; init; }
-
     public RequestContract? Contract { get; init; }
 
     /// <summary>The hash at the last graceful stop; null if there is none.</summary>

@@ -235,7 +235,7 @@ internal static class Samples
         ("RestoreBlockTaken", new RestoreBlockAccepted(127, 65_541)),
         ("SnapshotRestored", new SnapshotRestored(129, 5, 65_541)),
         ("RestoreRefused", new RestoreRefused("another is under way", RaftOutcome.NotDone) { IsBusy = true }),
-        ("OpenExport", new OpenExport(7, new GroupIdentity(9), new LeaderVerified(3, 131), Bytes("state"))),
+        ("OpenExport", new OpenExport(7, new GroupIdentity(9), new LeaderVerified(3, 131), IncludesSessions: true)),
         ("OpenGroup", new OpenGroup(Group)),
         ("ConfigurationInfo/waiting", new ConfigurationInfo(1, new(Servers.Servers) { IsAwaitingRestore = true }, true)),
         ("RaftStatus/archive", new RaftStatus(
@@ -407,7 +407,7 @@ internal static class Samples
                 ReportRevision = 0,
                 LowDisk = new DiskSpace(300, 1 << 28),
             }),
-        ("WitnessState", new WitnessState(Bytes("state")) { Exporter = new ServerId("n2"), Export = 7 }),
+        ("WitnessState", new WitnessState(IncludesSessions: true) { Exporter = new ServerId("n2"), Export = 7 }),
         ("StateWitnessed", new StateWitnessed(131, 3, new Configuration([new Server(new ServerId("n2"), "akka.tcp://r@b:1")]))),
         ("ReadWitness", new ReadWitness(131)),
         ("EraseDeleted", new EraseDeleted(131)),

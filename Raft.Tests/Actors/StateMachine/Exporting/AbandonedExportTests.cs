@@ -13,7 +13,7 @@ public sealed class AbandonedExportTests
         var identity = Assert.IsType<ConfigurationInfo>(group.Ask(new GetConfiguration())).Configuration.Identity;
         for (var export = 1; export <= StateExports.MaxExports; export++)
         {
-            group.Ask(new WitnessState(ReadOnlyMemory<byte>.Empty) { Exporter = group.Leader.Id, Export = export });
+            group.Ask(new WitnessState(IncludesSessions: false) { Exporter = group.Leader.Id, Export = export });
         }
 
         Assert.IsType<ExportChunk>(Open(1));

@@ -462,7 +462,9 @@ public sealed class LogArchiveTests
 
         var restored = await cluster.RestoreAsync(ArchiveTarget.Latest);
 
-        Assert.Equal(2, restored.Groups[1].Part.Events);
+        var events = await RaftPersistence.Get(cluster.Runtime).Group
+            .ReadAsync<HistoryPage>(new ReadHistory("cart", 1, 2, 2, 999));
+        Assert.Equal(events.Events[1].Position, restored.Groups[1].Part.LastOffset);
         Assert.Equal(2L, (await cluster.Client.ReadAsync("/home")).Result);
     }
 

@@ -26,9 +26,7 @@ public sealed class ArchiveClient
         IEnumerable<GroupBackup> groups, IEnumerable<ArchivedGroupReader> readers, Func<string, string> whyNotArchived)
     {
         _groups = [.. groups];
-
-        // As in any backup, entities come last.
-        _readers = [.. readers.OrderBy(static reader => reader.Group.Backup.Kind == BackupGroupKind.Entities)];
+        _readers = [.. readers];
         _whyNotArchived = whyNotArchived;
     }
 

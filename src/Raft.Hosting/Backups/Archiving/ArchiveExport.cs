@@ -46,7 +46,7 @@ internal sealed class ArchiveExport(
         }
     }
 
-    /// <summary>The same moment gets the same ID, because an interrupted restore of entities continues only with that.</summary>
+    /// <summary>Derives the backup's ID from the moment, so that the same moment gets the same ID.</summary>
     private Guid IdOf(Period[] periods)
     {
         var moments = periods.Select(period => FormattableString.Invariant(
@@ -63,16 +63,16 @@ internal sealed class ArchiveExport(
         var (replay, header, log, plan) = loaded;
         await using var disposal = replay.ConfigureAwait(false);
         await ReportWhileAsync(ApplyAsync()).ConfigureAwait(false);
-        var (view, part) = await replay.RunAsync(replica => TakeView(replica, group.Backup.Selection, share.Done + 1))
+        var (view, part) = await replay.RunAsync(replica => TakeView(replica, share.Done + 1))
             .ConfigureAwait(false);
         using (view)
         {
             await backup.WriteAsync(RecordKind.Part, default, cancellationToken).ConfigureAwait(false);
-            var summary = await group.Backup.SummarizeAsync(WriteBlocksAsync()).ConfigureAwait(false);
-            part = part with { Time = plan.Last.Time, Events = summary.Events, LastOffset = summary.LastOffset };
+            await WriteBlocksAsync().ConfigureAwait(false);
+            part = part with { Time = plan.Last.Time };
         }
 
-        return new BackupGroup(group.Name, group.Backup.Kind, part)
+        return new BackupGroup(group.Name, part)
         {
             Identity = period.Timeline.Group.ToString(),
             StateMachine = header.StateMachine,
@@ -98,25 +98,24 @@ internal sealed class ArchiveExport(
             return true;
         }
 
-        async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteBlocksAsync()
+        async Task WriteBlocksAsync()
         {
             using var blocks = Guard(() => view.Blocks().GetEnumerator());
             while (Guard(blocks.MoveNext))
             {
+                part = part with { LastOffset = part.LastOffset ?? group.Backup.ReadLastOffset?.Invoke(blocks.Current) };
                 var digest = part.Digest.Add(blocks.Current.Span);
                 part = part with { Bytes = digest.Bytes, Checksum = digest.Checksum };
                 await backup.WriteAsync(RecordKind.Block, blocks.Current, cancellationToken).ConfigureAwait(false);
-                yield return blocks.Current;
             }
         }
     }
 
-    private static (IStateMachineSnapshot View, BackupPart Part) TakeView(
-        ScratchReplica replica, ReadOnlyMemory<byte> selection, int number)
+    private static (IStateMachineSnapshot View, BackupPart Part) TakeView(ScratchReplica replica, int number)
     {
         var state = replica.State;
         var part = new BackupPart(number, state.LastApplied, state.Version, 0, 0) { LogTime = state.Sessions.Time };
-        return (state.TakeView(selection), part);
+        return (state.TakeView(), part);
     }
 
     /// <summary>Runs the application's code that writes its state, whose exceptions fail only this export.</summary>

@@ -206,7 +206,7 @@ internal sealed class TimelineMaintenance(ArchivedGroup group, TimelineFolder fo
         var run = new BackupRun(new ArchiveWriter(Stream.Null), options, groups: 1, group.Time, stopping) { Group = group.Name };
         return run.RetryAsync(async attempt =>
         {
-            var export = await StateExport.OpenAsync(group.System, group.Client, OpenExport.WholeReplica, attempt, run)
+            var export = await StateExport.OpenAsync(group.System, group.Client, includesSessions: true, attempt, run)
                 .ConfigureAwait(false);
             var blocks = export.BlocksAsync(stopping).GetAsyncEnumerator(stopping);
             await using var disposal = blocks.ConfigureAwait(false);

@@ -8,8 +8,8 @@ internal static class Schema
     public const string FileName = "entities.db";
     public const int PageBytes = PageTrailer.PageBytes;
 
-    /// <summary>The format version. Development versions wrote formats 1 to 3.</summary>
-    public const int Format = 4;
+    /// <summary>The format version. Development versions wrote formats 1 to 4.</summary>
+    public const int Format = 5;
 
     /// <summary>Pragmas with which a checkpoint fsyncs the database and the WAL, and a commit fsyncs neither.</summary>
     public const string SyncPragmas = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
@@ -70,9 +70,8 @@ internal static class Schema
                 {RowTables}
                 CREATE TABLE word (id INTEGER PRIMARY KEY, text TEXT UNIQUE);
                 CREATE TABLE retired (name TEXT, key TEXT);
-                CREATE TABLE state (entities, last_position, changes, backup, restored_items, is_restoring, generation, heads_to,
-                    backlog, bookmark, hash, gaps);
-                INSERT INTO state VALUES (0, 0, 0, x'', 0, 0, 0, 0, 0, x'', 0, x'00000000');
+                CREATE TABLE state (entities, last_position, changes, generation, heads_to, backlog, bookmark, hash, gaps);
+                INSERT INTO state VALUES (0, 0, 0, 0, 0, 0, x'', 0, x'00000000');
                 COMMIT;
                 """);
         }

@@ -18,10 +18,9 @@ internal readonly record struct StateRow(Totals Totals, long Generation, long He
     {
         using var row = database["SELECT * FROM state"];
         row.Expect("its state");
-        var gaps = WireReader.FromSpan(row.Bytes(11));
-        var totals = new Totals(
-            row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0, OffsetGaps.Read(ref gaps), TermGap.Read(ref gaps));
-        return new(totals, row[6], row[7], row[8], (ulong)row[10]);
+        var gaps = WireReader.FromSpan(row.Bytes(8));
+        var totals = new Totals(row[0], row[1], row[2], OffsetGaps.Read(ref gaps), TermGap.Read(ref gaps));
+        return new(totals, row[3], row[4], row[5], (ulong)row[7]);
     }
 
     public static byte[] ReadBookmark(Database database)
@@ -37,11 +36,10 @@ internal readonly record struct StateRow(Totals Totals, long Generation, long He
         Totals.Gaps.Write(ref gaps);
         Totals.TermGap.Write(ref gaps);
         database["""
-            UPDATE state SET entities = ?, last_position = ?, changes = ?, backup = ?, restored_items = ?, is_restoring = ?,
-                generation = ?, heads_to = ?, backlog = ?, bookmark = ?, hash = ?, gaps = ?
+            UPDATE state SET entities = ?, last_position = ?, changes = ?, generation = ?, heads_to = ?, backlog = ?,
+                bookmark = ?, hash = ?, gaps = ?
             """]
-            .With(Totals.Entities).With(Totals.LastPosition).With(Totals.Changes).With(Totals.Backup).With(Totals.RestoredItems)
-            .With(Totals.IsRestoring).With(Generation).With(HeadsTo).With(Backlog).With(bookmark).With((long)Hash)
-            .With(gaps.ToArray()).Run();
+            .With(Totals.Entities).With(Totals.LastPosition).With(Totals.Changes).With(Generation).With(HeadsTo).With(Backlog)
+            .With(bookmark).With((long)Hash).With(gaps.ToArray()).Run();
     }
 }
