@@ -15,7 +15,7 @@ internal static class RowHash
     /// The name of the hash format. It depends on byte order: numbers and strings are hashed in their in-memory
     /// representation, because encoding them would slow down each write.
     /// </summary>
-    public static string Format => BitConverter.IsLittleEndian ? "entities-1" : "entities-1-big-endian";
+    public static string Format => BitConverter.IsLittleEndian ? "entities-2" : "entities-2-big-endian";
 
     public static ulong Of(EntityHead head) => OfProgress(head) + Combine(
         Head, head.Id, Hash(head.Name), head.DeletedTo, head.Changed, head.Revision, Hash(head.LastChange), head.Unfinished,
