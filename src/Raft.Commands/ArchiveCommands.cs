@@ -29,14 +29,21 @@ internal sealed class ArchiveCommands(ServerOptions options)
         CommandHelpers.Number("--index", "Replay the --group up to and including the entry with this index", 1);
 
     private readonly Option<string?> _timeline = CommandHelpers.NonEmpty<string?>(
-        "--timeline", "Use this timeline of the --group, from 'archive list'. Default: the one that has the target");
+        "--timeline", "Use this timeline of the --group, from 'archive list'. Default: its own, or the only open one");
 
     public CliCommand Create() => new("archive", "Restore any moment from the log archive")
     {
-        List(), Log(), Export(), Verify(), Restore(), StartEmpty(),
+        List(), Log(), Export(), Verify(), Restore(), StartEmpty(), Close(), Base(),
     };
 
     private static string TimeOf(JsonNode? time) => ArchiveNames.Format((DateTimeOffset)time!);
+
+    private static string StateOf(JsonNode period) => ((bool)period["isCurrent"]!, (bool)period["isOpen"]!) switch
+    {
+        (true, _) => "this cluster's",
+        (_, true) => "open",
+        _ => "closed",
+    };
 
     private static string? ParseTime(string option, string? text) => text is null
         ? null
@@ -47,8 +54,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         parsed => PrintAsync(parsed, HttpMethod.Get, $"/archive{QueryOf(parsed)}", static response =>
             response["periods"]!.AsArray().OfType<JsonNode>()
                 .Select(static period => $"{period["group"]}: from {TimeOf(period["from"])} (index {period["firstIndex"]}) to "
-                    + $"{TimeOf(period["to"])} (index {period["lastIndex"]}), timeline {period["timeline"]}"
-                    + ((bool)period["isForeign"]! ? ", of another cluster" : null))
+                    + $"{TimeOf(period["to"])} (index {period["lastIndex"]}), timeline {period["timeline"]} "
+                    + $"({StateOf(period)}){Environment.NewLine}  newest base: {period["newestBase"]}")
                 .DefaultIfEmpty("the archive can restore nothing; 'raftctl status' says why")));
 
     private CliCommand Log()
@@ -121,7 +128,6 @@ internal sealed class ArchiveCommands(ServerOptions options)
             var restoring = new RestoreOptions { IsDryRun = !parsed.GetValue(yes) };
             var exit = await BackupCommands.RestoreAsync(options, parsed, "the replayed archive", replayed, codec, restoring);
             await NameOmittedAsync(parsed, manifest);
-            await NameEarlierClustersAsync(parsed, manifest);
             return exit;
         });
     }
@@ -144,6 +150,20 @@ internal sealed class ArchiveCommands(ServerOptions options)
             return ExitCode.Failure;
         });
     }
+
+    private CliCommand Close()
+    {
+        var timeline = CommandHelpers.NonEmpty<string?>("--timeline", "The timeline, from 'archive list' or the health check");
+        timeline.Required = true;
+        var close = new CliCommand("close", "Keep a restore from choosing another timeline than this cluster's") { _groups, timeline };
+        return close.WithAction(parsed => PrintAsync(
+            parsed, HttpMethod.Post, $"/archive/close{QueryOf(parsed, ("timeline", parsed.GetValue(timeline)))}",
+            static response => [$"{response["closed"]}: closed. Its objects are kept, and it is open again if it grows"]));
+    }
+
+    private CliCommand Base() => new CliCommand("base", "Write a base now, which is also an ordinary backup") { _groups }.WithAction(
+        parsed => PrintAsync(parsed, HttpMethod.Post, $"/archive/base{QueryOf(parsed)}", static response =>
+            response["bases"]!.AsArray().Select(static location => $"{location}: written and read back")));
 
     private CliCommand WithTarget(CliCommand command)
     {
@@ -187,26 +207,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         foreach (var group in omitted)
         {
             await parsed.Error().WriteLineAsync(
-                $"group '{group}' is not included, because it already serves. If 'raftctl status' says that its log is not "
-                + "archived, restore it with 'raftctl backup restore'");
-        }
-    }
-
-    /// <summary>A cluster that was started empty by mistake is the newest, but not the one that is wanted.</summary>
-    private async Task NameEarlierClustersAsync(ParseResult parsed, BackupManifest manifest)
-    {
-        using var servers = new FailoverHttpClient(options.UrlsOf(parsed), ListTimeout);
-        var periods = (await servers.GetJsonAsync($"/archive{QueryOf(parsed)}", CancellationToken.None))["periods"]!.AsArray();
-        foreach (var group in manifest.Groups)
-        {
-            var foreign = periods.Where(period => $"{period!["group"]}" == group.Name && (bool)period["isForeign"]!)
-                .ToLookup(period => Timeline.TryParse($"{period!["timeline"]}")?.Group.ToString() == group.Identity);
-            if (foreign[true].Any() && foreign[false].LastOrDefault() is { } other)
-            {
-                await parsed.Error().WriteLineAsync(
-                    $"the store also has another cluster's archive of '{group.Name}', up to {TimeOf(other["to"])}. If you want "
-                    + $"that one, add --group {group.Name} --timeline {other["timeline"]}");
-            }
+                $"group '{group}' is not included, because it already serves. If 'raftctl status' says that it is not "
+                + "archived, restore a backup of your own with 'raftctl backup restore'");
         }
     }
 

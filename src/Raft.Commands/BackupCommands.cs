@@ -179,7 +179,8 @@ internal static class BackupCommands
 
         if (group.Part is { Time: { } time } part)
         {
-            yield return $"replayed up to index {part.Index} of {Backups.Archiving.ArchiveNames.Format(time)}";
+            var reached = $"up to index {part.Index} of {Backups.Archiving.ArchiveNames.Format(time)}";
+            yield return group.Timeline is null ? reached : $"replayed {reached} in timeline {group.Timeline}";
         }
 
         if (group.IsForeign)

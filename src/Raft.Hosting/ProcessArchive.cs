@@ -28,7 +28,7 @@ internal sealed class ProcessArchive
 
             var group = new ArchivedGroup(runtime.ActorSystem, backup, runtime.BackupStore!, _settings.Archive!)
             {
-                Codec = _settings.BackupCodec,
+                HasLog = ReadSettings(_settings, backup.Name).Snapshots.RestoreOnStart,
             };
             readers.Add(new ArchivedGroupReader(group, () => CreateReplayEnvironment(definition, server?.Settings)));
             if (server is not null)
@@ -47,17 +47,18 @@ internal sealed class ProcessArchive
             runtime.Backups.Groups, readers, name => WhyNotArchived(_settings, _settings.Builder.FindGroup(name)!)!)
         {
             Codec = _settings.BackupCodec,
+            Locate = key => _settings.BackupUrl!.Append(key).ToString(),
         };
     }
 
     public ArchiveClient Client { get; }
 
-    /// <summary>Returns why a group's log is not archived; null if it is.</summary>
+    /// <summary>Returns why a group is not archived; null if it is.</summary>
     public static string? WhyNotArchived(RuntimeSettings settings, GroupDefinition group)
     {
         if (settings.Archive is null)
         {
-            return settings.BackupUrl is null ? "raft.backup.url is not set" : "raft.backup.archive-log is off";
+            return "raft.backup.url is not set";
         }
 
         if (BackupSettings.ReadExceptGroups(settings.Config).Contains(group.Name))
@@ -65,15 +66,7 @@ internal sealed class ProcessArchive
             return "it is listed in raft.backup.except-groups";
         }
 
-        if (group.NewMachine is null)
-        {
-            return "this process does not have its state machine";
-        }
-
-        // A replay would write to wherever the state machine persists itself.
-        return ReadSettings(settings, group.Name).Snapshots.RestoreOnStart
-            ? null
-            : "its state machine persists itself (raft.snapshots.restore-on-start = off), so it gets only the scheduled backups";
+        return group.NewMachine is null ? "this process does not have its state machine" : null;
     }
 
     private static RaftSettings ReadSettings(RuntimeSettings settings, string group) => RaftSettings.Create(

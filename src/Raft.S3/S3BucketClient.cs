@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Raft.Backups.Stores;
@@ -10,9 +12,18 @@ namespace Raft.S3;
 /// </summary>
 internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBucketClient
 {
-    public Task PutAsync(string path, Stream content, CancellationToken cancellationToken) => client.PutObjectAsync(
-        new PutObjectRequest { BucketName = bucket, Key = path, InputStream = content, UseChunkEncoding = false },
-        cancellationToken);
+    public Task PutAsync(string path, Stream content, CancellationToken cancellationToken)
+    {
+        var request = new PutObjectRequest
+        {
+            BucketName = bucket,
+            Key = path,
+            InputStream = content,
+            MD5Digest = DigestOf(content),
+            UseChunkEncoding = false,
+        };
+        return client.PutObjectAsync(request, cancellationToken);
+    }
 
     public async Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken) =>
         (await client.InitiateMultipartUploadAsync(bucket, path, cancellationToken).ConfigureAwait(false)).UploadId;
@@ -28,6 +39,7 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
             PartNumber = number,
             InputStream = content,
             PartSize = content.Length,
+            MD5Digest = DigestOf(content),
             UseChunkEncoding = false,
         };
         return (await client.UploadPartAsync(request, cancellationToken).ConfigureAwait(false)).ETag;
@@ -97,4 +109,13 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
         client.DeleteObjectAsync(bucket, path, cancellationToken);
 
     public void Dispose() => client.Dispose();
+
+    [SuppressMessage("Security", "CA5351", Justification = "A bucket with Object Lock requires this checksum.")]
+    private static string DigestOf(Stream content)
+    {
+        var start = content.Position;
+        var digest = MD5.HashData(content);
+        content.Position = start;
+        return Convert.ToBase64String(digest);
+    }
 }

@@ -72,16 +72,14 @@ internal sealed class ScratchReplica : IReplicaControl, IDisposable
         disk.Commit(State.WriteBookmark());
     }
 
-    /// <summary>Loads the next block of an image, and returns whether it is one of the state machine's own.</summary>
-    public bool Load(ReadOnlyMemory<byte> block)
+    /// <summary>Loads the next block of an image.</summary>
+    public void Load(ReadOnlyMemory<byte> block)
     {
         if (_machine is not null)
         {
             _machine.Add(block);
-            return true;
         }
-
-        if (_head is null)
+        else if (_head is null)
         {
             _head = ImageHead.Read(block);
         }
@@ -98,8 +96,6 @@ internal sealed class ScratchReplica : IReplicaControl, IDisposable
         {
             State.Replacement.Read(block);
         }
-
-        return false;
     }
 
     /// <summary>Installs the image whose blocks have been loaded.</summary>

@@ -23,6 +23,8 @@ internal static class ArchiveEndpoints
         operated.MapGet("/archive/log", context => RunAsync(context, ListCommandsAsync));
         operated.MapPost("/archive/export", context => RunAsync(context, ExportAsync));
         operated.MapPost("/archive/start-empty", context => RunAsync(context, StartEmptyAsync));
+        operated.MapPost("/archive/close", context => RunAsync(context, CloseAsync));
+        operated.MapPost("/archive/base", context => RunAsync(context, WriteBasesAsync));
 
         async Task RunAsync(HttpContext context, Func<HttpContext, RequestTarget, ArchiveClient, Task> handle)
         {
@@ -66,15 +68,20 @@ internal static class ArchiveEndpoints
 
     private static string Summarize(ArchiveStatus status)
     {
-        if (status.Lag is not { } lag)
+        if (status.NotArchived is { } reason)
         {
-            return $"not archived: {status.NotArchived}";
+            return $"not archived: {reason}";
         }
 
-        return status is { RestorableFrom: { } from, RestorableTo: { } to }
+        if (status is not { RestorableFrom: { } from, RestorableTo: { } to })
+        {
+            return "no period of this cluster is known to be restorable";
+        }
+
+        return status.Lag is { } lag
             ? FormattableString.Invariant(
                 $"{lag.TotalSeconds:0.0} s behind; restores {ArchiveNames.Format(from)} to {ArchiveNames.Format(to)}")
-            : "no period of this cluster is known to be restorable";
+            : $"only bases, because its state machine persists itself; the newest is from {ArchiveNames.Format(to)}";
     }
 
     private static async Task ListPeriodsAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
@@ -112,6 +119,21 @@ internal static class ArchiveEndpoints
         target.AllowOnly("groups");
         var started = await archive.StartEmptyAsync(GroupsOf(target), context.RequestAborted);
         await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Started = started });
+    }
+
+    private static async Task CloseAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups", "timeline");
+        var timeline = TextOf(target, "timeline") is { Length: > 0 } name ? name : throw Refused("timeline", "a timeline's name");
+        await archive.CloseTimelineAsync(TextOf(target, "groups"), timeline, context.RequestAborted);
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Closed = timeline });
+    }
+
+    private static async Task WriteBasesAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups");
+        var bases = await archive.WriteBasesAsync(GroupsOf(target), context.RequestAborted);
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Bases = bases });
     }
 
     private static string? TextOf(RequestTarget target, string name) =>

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Restore;
 
 namespace Raft.Backups;
@@ -43,13 +42,13 @@ public sealed record BackupGroup(string Name, BackupPart Part)
     /// </summary>
     public string? Unconfirmed { get; init; }
 
+    /// <summary>The timeline of the log archive from which the state was exported; null for any other backup.</summary>
+    public string? Timeline { get; init; }
+
     /// <summary>Whether the state was replayed for a group that waited for it, and must not replace one that serves.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal bool IsForWaitingGroup { get; init; }
-
-    /// <summary>Whether the state is unconfirmed, although the replicas of a healthy group would have confirmed it.</summary>
-    internal bool IsDoubtful => Unconfirmed is not (null or Confirmation.NotHashableReason);
 }
 
 /// <summary>A point-in-time copy of a group's state.</summary>
@@ -60,7 +59,7 @@ public sealed record BackupGroup(string Name, BackupPart Part)
 /// <param name="Checksum">The CRC-32C of the part.</param>
 public sealed record BackupPart(int Number, long Index, int Version, long Bytes, uint Checksum)
 {
-    /// <summary>The time of that entry, if the part was replayed from the log archive; otherwise null.</summary>
+    /// <summary>The time of that entry, if the part is from the log archive; otherwise null.</summary>
     public DateTimeOffset? Time { get; init; }
 
     /// <summary>The group's log time, in milliseconds, from which its timers continue.</summary>

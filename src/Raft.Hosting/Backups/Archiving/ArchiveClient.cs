@@ -4,7 +4,7 @@ using Raft.Backups.Stores;
 namespace Raft.Backups;
 
 /// <summary>
-/// Reads the log archive, which can rebuild a group as it was at any moment of the last days (docs/operations/archive.md). Inject
+/// Reads the log archive, which can rebuild a group as it was at any moment of the last days (docs/operations/backup.md). Inject
 /// it, or use <c>RaftRuntime.Archive</c>, in a server or a client that has the groups' state machines. Thread-safe.
 /// </summary>
 /// <remarks>A replay builds a second copy of a group's state in this process, so only one runs at a time.</remarks>
@@ -16,6 +16,8 @@ public sealed class ArchiveClient
 {
     /// <summary>The most commands that <see cref="ListCommandsAsync"/> returns.</summary>
     public const int MaxCommands = 10_000;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly ImmutableArray<GroupBackup> _groups;
     private readonly ImmutableArray<ArchivedGroupReader> _readers;
@@ -33,10 +35,13 @@ public sealed class ArchiveClient
     /// <summary>Compresses and encrypts an exported backup.</summary>
     internal ObjectCodec Codec { get; init; } = ObjectCodec.Unencrypted;
 
+    /// <summary>Returns the path or URL of an object.</summary>
+    internal Func<string, string> Locate { get; init; } = static key => key;
+
     /// <summary>Lists what the archive can restore, including the periods of this cluster's predecessors.</summary>
     /// <param name="groups">The names of the groups; null or empty for all that are archived.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
-    /// <returns>The periods of each group, oldest first. No object is read, so a damaged one is not noticed.</returns>
+    /// <returns>The periods of each group and timeline, oldest first. No object is read, so a damaged one is not noticed.</returns>
     /// <exception cref="BackupException">A group is unknown or not archived, or the store has failed.</exception>
     public async Task<IReadOnlyList<ArchivePeriod>> ListPeriodsAsync(
         IReadOnlyList<string>? groups = null, CancellationToken cancellationToken = default)
@@ -44,13 +49,7 @@ public sealed class ArchiveClient
         var listed = new List<ArchivePeriod>();
         foreach (var reader in Select(groups ?? []))
         {
-            var own = (await reader.FindConfigurationAsync(cancellationToken).ConfigureAwait(false)).Identity;
-            var periods = await reader.TranslateAsync(() => reader.ListPeriodsAsync(cancellationToken)).ConfigureAwait(false);
-            listed.AddRange(periods.Select(one => new ArchivePeriod(
-                reader.Group.Name, one.Timeline.Name, one.First.Index, one.First.Time, one.Last.Index, one.Last.Time)
-            {
-                IsForeign = !own.IsNone && one.Timeline.Group != own,
-            }));
+            listed.AddRange(await reader.TranslateAsync(() => ListPeriodsAsync(reader, cancellationToken)).ConfigureAwait(false));
         }
 
         return listed;
@@ -85,7 +84,7 @@ public sealed class ArchiveClient
 
     /// <summary>Lists a group's commands around a time, oldest first, to find the moment before a mistake.</summary>
     /// <param name="group">The group's name; null if only one is archived.</param>
-    /// <param name="around">A target with a <see cref="ArchiveTarget.Time"/>. The listing stays within one period.</param>
+    /// <param name="around">A target with a <see cref="ArchiveTarget.Time"/>. The listing stays within one timeline.</param>
     /// <param name="within">How far before and after that time to list, at most 30 days.</param>
     /// <param name="match">A text that a command's description must contain, in any case; null for all commands.</param>
     /// <param name="limit">The maximum number of commands, at most <see cref="MaxCommands"/>; 100 by default.</param>
@@ -107,7 +106,7 @@ public sealed class ArchiveClient
 
     /// <summary>
     /// Lets new groups serve without a restore. They wait while the store has their predecessors' archives, or cannot be listed.
-    /// Those archives are kept.
+    /// Those archives are kept, and their timelines are closed.
     /// </summary>
     /// <param name="groups">The names of the groups; null or empty for all.</param>
     /// <param name="cancellationToken">Cancels the wait for their leaders.</param>
@@ -140,23 +139,44 @@ public sealed class ArchiveClient
     }
 
     /// <summary>
-    /// Returns whether these groups are all archived, and one has a predecessor there. If they serve, an operator has then
-    /// restored them, or has decided not to.
+    /// Closes a timeline that is not the running group's, so that a restore never chooses it by itself. Nothing is deleted, and
+    /// the timeline is open again if its cluster goes on writing. Idempotent.
     /// </summary>
-    internal async Task<bool> HaveWaitedAsync(IReadOnlyList<string> groups, CancellationToken cancellationToken)
+    /// <param name="group">The group's name; null if only one is archived.</param>
+    /// <param name="timeline">An <see cref="ArchivePeriod.Timeline"/>, or the one that the health check names.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="BackupException">The timeline is unknown or may be the group's own, or the store has failed.</exception>
+    public Task CloseTimelineAsync(string? group, string timeline, CancellationToken cancellationToken = default)
     {
-        var readers = _readers.RemoveAll(reader => !groups.Contains(reader.Group.Name));
-        foreach (var reader in readers.Length == groups.Count ? readers : [])
+        ArgumentException.ThrowIfNullOrEmpty(timeline);
+        var reader = RequireOne(Select(group is null ? [] : [group]), "a timeline belongs to one group");
+        return reader.TranslateAsync(async () =>
         {
-            var own = (await reader.Group.Backup.GetConfigurationAsync(cancellationToken).ConfigureAwait(false)).Identity;
-            var timelines = await reader.Group.ListTimelinesAsync(cancellationToken).ConfigureAwait(false);
-            if (timelines.Any(folder => folder.Timeline.Group != own))
-            {
-                return true;
-            }
+            var leader = await WakeAsync(reader.Group, new WakeArchiver(), cancellationToken).ConfigureAwait(false);
+            Require(
+                leader.Configuration.IsAwaitingRestore || (leader.Archive?.Timeline ?? timeline) != timeline,
+                $"timeline {timeline} is the running group's own, or its leader has not found its own yet; see 'raftctl status'");
+            var ends = await reader.Group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false);
+            await TimelineChoice.ToRead(ends, timeline).Folder.CloseAsync(cancellationToken).ConfigureAwait(false);
+            return await WakeAsync(reader.Group, new WakeArchiver(), cancellationToken).ConfigureAwait(false);
+        });
+    }
+
+    /// <summary>Lets the leaders write a base now, and waits until they have read it back.</summary>
+    /// <param name="groups">The names of the groups; null or empty for all that are archived.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the bases.</param>
+    /// <returns>The path or URL of each base, which is an ordinary backup with every write acknowledged before the call.</returns>
+    /// <exception cref="BackupException">A group is unknown, not archived or without a leader, or its base has failed.</exception>
+    public async Task<IReadOnlyList<string>> WriteBasesAsync(
+        IReadOnlyList<string>? groups = null, CancellationToken cancellationToken = default)
+    {
+        var written = new List<string>();
+        foreach (var reader in Select(groups ?? []))
+        {
+            written.Add(await reader.TranslateAsync(() => WriteBaseAsync(reader.Group, cancellationToken)).ConfigureAwait(false));
         }
 
-        return false;
+        return written;
     }
 
     /// <summary>
@@ -191,6 +211,9 @@ public sealed class ArchiveClient
         };
         return await ReplayAsync(() => export.RunAsync(readers)).ConfigureAwait(false);
     }
+
+    private static Task<RaftStatus> WakeAsync(ArchivedGroup group, WakeArchiver request, CancellationToken cancellationToken) =>
+        group.Client.RequestAsync<RaftStatus>(request, null, cancellationToken);
 
     /// <summary>Returns the groups that wait for a restore. The response may be outdated, so their leaders check again.</summary>
     private static async Task<ImmutableArray<ArchivedGroupReader>> FindWaitingAsync(
@@ -246,6 +269,48 @@ public sealed class ArchiveClient
         return readers[0];
     }
 
+    private async Task<List<ArchivePeriod>> ListPeriodsAsync(ArchivedGroupReader reader, CancellationToken cancellationToken)
+    {
+        var listed = new List<ArchivePeriod>();
+        var own = (await reader.FindStatusAsync(cancellationToken).ConfigureAwait(false))?.Timeline;
+        foreach (var end in await reader.Group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false))
+        {
+            var name = end.Timeline.Name;
+            var timeline = await ArchivedTimeline.ListAsync(end.Folder, [], cancellationToken).ConfigureAwait(false);
+            listed.AddRange(timeline.Periods.Select(one => new ArchivePeriod(
+                reader.Group.Name, name, one.First.Index, one.First.Time, one.Last.Index, one.Last.Time)
+            {
+                IsCurrent = name == own,
+                IsOpen = end.IsOpen,
+                NewestBase = Locate(end.Folder.KeyOf(one.Bases[^1])),
+            }));
+        }
+
+        return [.. listed.OrderBy(static period => period.From)];
+    }
+
+    private async Task<string> WriteBaseAsync(ArchivedGroup group, CancellationToken cancellationToken)
+    {
+        var barrier = await group.Client.RequestAsync<Applied>(new ApplyBarrier(), null, cancellationToken).ConfigureAwait(false);
+        var startedAt = group.Time.GetTimestamp();
+        while (true)
+        {
+            // The request is repeated, because a new leader does not know of it.
+            var leader = await WakeAsync(group, new WakeArchiver(barrier.Index), cancellationToken).ConfigureAwait(false);
+            if (leader.Archive is { Timeline: { } name } status && StoredBase.TryParse($"{status.Base}") is { } stored
+                && stored.Last.Index > barrier.Index)
+            {
+                return Locate(group.FolderOf(Timeline.Parse(name)).KeyOf(stored));
+            }
+
+            var isWorking = leader.Archive is { Timeline: not null, Failure: null };
+            Require(
+                isWorking || group.Time.GetElapsedTime(startedAt) < group.Client.Settings.Timeout,
+                leader.Archive?.Problem ?? $"its leader {leader.ServerId} does not archive it");
+            await group.Time.DelayAsync(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     private ImmutableArray<ArchivedGroupReader> Select(IReadOnlyList<string> names)
     {
         var groups = new BackupClient(_groups).Select(new BackupOptions { Groups = names });
@@ -253,7 +318,7 @@ public sealed class ArchiveClient
         var missing = groups.FirstOrDefault(group => !readers.Any(reader => reader.Group.Backup == group));
         if (missing is not null && (names.Count > 0 || readers.IsEmpty))
         {
-            throw new BackupException($"the log of group '{missing.Name}' is not archived: {_whyNotArchived(missing.Name)}");
+            throw new BackupException($"group '{missing.Name}' is not archived: {_whyNotArchived(missing.Name)}");
         }
 
         return readers;

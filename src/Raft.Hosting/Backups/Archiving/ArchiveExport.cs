@@ -1,5 +1,4 @@
-using System.IO.Hashing;
-using System.Text;
+using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replaying;
 using Raft.Actors.Storage.Snapshots;
 
@@ -21,16 +20,16 @@ internal sealed class ArchiveExport(
     {
         try
         {
-            var periods = await ReportWhileAsync(Task.WhenAll(
+            var points = await ReportWhileAsync(Task.WhenAll(
                 readers.Select(reader => reader.TranslateAsync(() => reader.SelectAsync(target, cancellationToken)))))
                 .ConfigureAwait(false);
-            var id = IdOf(periods);
+            var id = readers[0].Group.Client.Environment.NewGuid();
             await backup.WriteAsync(RecordKind.Header, ArchiveFormat.Write(id), cancellationToken).ConfigureAwait(false);
             var groups = new List<BackupGroup>();
-            foreach (var (reader, period) in readers.Zip(periods))
+            foreach (var (reader, point) in readers.Zip(points))
             {
                 var share = (Done: groups.Count, Total: readers.Count);
-                groups.Add(await reader.TranslateAsync(() => ExportAsync(reader, period, share)).ConfigureAwait(false));
+                groups.Add(await reader.TranslateAsync(() => ExportAsync(reader, point, share)).ConfigureAwait(false));
             }
 
             var times = groups.ConvertAll(group => target.Time ?? group.Part.Time!.Value);
@@ -46,39 +45,50 @@ internal sealed class ArchiveExport(
         }
     }
 
-    /// <summary>Derives the backup's ID from the moment, so that the same moment gets the same ID.</summary>
-    private Guid IdOf(Period[] periods)
+    private async Task<BackupGroup> ExportAsync(ArchivedGroupReader reader, RestorePoint point, (int Done, int Total) share)
     {
-        var moments = periods.Select(period => FormattableString.Invariant(
-            $"{period.Timeline.Name} {target.Time?.ToUnixTimeMilliseconds() ?? target.Index ?? period.Last.Index};"));
-        return new Guid(XxHash128.Hash(Encoding.UTF8.GetBytes(string.Concat(moments))));
+        try
+        {
+            var exported = reader.Group.HasLog
+                ? await ReplayAsync(reader, point, share).ConfigureAwait(false)
+                : await CopyBaseAsync(point, share.Done + 1).ConfigureAwait(false);
+            return exported with { IsForWaitingGroup = Waiting.Contains(reader), Timeline = point.Timeline.Folder.Timeline.Name };
+        }
+        catch (Exception failure) when (failure is InvalidDataException or ReplayException or MalformedMessageException)
+        {
+            var stored = point.Period.Bases.Last(one => one.Last.Index <= point.Index);
+            await reader.RequestRepairAsync(point.Timeline, stored, cancellationToken).ConfigureAwait(false);
+            throw;
+        }
     }
 
-    private async Task<BackupGroup> ExportAsync(ArchivedGroupReader reader, Period period, (int Done, int Total) share)
+    private async Task<BackupGroup> CopyBaseAsync(RestorePoint point, int number)
+    {
+        await backup.WriteAsync(RecordKind.Part, default, cancellationToken).ConfigureAwait(false);
+        var stored = point.Period.Bases.Last(one => one.Last.Index <= point.Index);
+        var group = await point.Timeline.Folder.ReadAsync(stored, CopyAsync, cancellationToken).ConfigureAwait(false);
+        return group with { Part = group.Part with { Number = number, IsStale = true } };
+
+        Task CopyAsync(BaseHeader header, ReadOnlyMemory<byte> block) =>
+            header.IsInState ? backup.WriteAsync(RecordKind.Block, block, cancellationToken).AsTask() : Task.CompletedTask;
+    }
+
+    private async Task<BackupGroup> ReplayAsync(ArchivedGroupReader reader, RestorePoint point, (int Done, int Total) share)
     {
         var group = reader.Group;
         Report("loading a base", 0);
-        var loaded = await ReportWhileAsync(reader.LoadAsync(period, target, target, null, cancellationToken))
-            .ConfigureAwait(false);
-        var (replay, header, log, plan) = loaded;
+        var loaded = await ReportWhileAsync(reader.LoadAsync(point, point.Index, null, cancellationToken)).ConfigureAwait(false);
+        var (replay, source, log, plan) = loaded;
         await using var disposal = replay.ConfigureAwait(false);
         await ReportWhileAsync(ApplyAsync()).ConfigureAwait(false);
-        var (view, part) = await replay.RunAsync(replica => TakeView(replica, share.Done + 1))
-            .ConfigureAwait(false);
+        var (view, part) = await replay.RunAsync(replica => TakeView(replica, share.Done + 1)).ConfigureAwait(false);
         using (view)
         {
             await backup.WriteAsync(RecordKind.Part, default, cancellationToken).ConfigureAwait(false);
             await WriteBlocksAsync().ConfigureAwait(false);
-            part = part with { Time = plan.Last.Time };
         }
 
-        return new BackupGroup(group.Name, part)
-        {
-            Identity = period.Timeline.Group.ToString(),
-            StateMachine = header.StateMachine,
-            Unconfirmed = plan.Dispute ?? header.Unconfirmed,
-            IsForWaitingGroup = Waiting.Contains(reader),
-        };
+        return source with { Part = part with { Time = plan.Last.Time }, Unconfirmed = plan.Dispute ?? source.Unconfirmed };
 
         void Report(string activity, double fraction) =>
             _progress = new BackupProgress($"{group.Name}: {activity}", backup.Bytes, (share.Done + fraction) / share.Total);

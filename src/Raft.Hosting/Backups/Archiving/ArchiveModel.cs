@@ -9,20 +9,20 @@ public sealed record ArchiveTarget
     /// </summary>
     public static ArchiveTarget Latest { get; } = new();
 
-    /// <summary>Selects each group's last entry whose timestamp, from its leader's clock, is not later than this.</summary>
+    /// <summary>
+    /// Selects each group's last entry that is not later than this, by the clocks of a majority of its servers. The replay is
+    /// refused if those clocks have gone back, or disagreed, so that the time could mean two states.
+    /// </summary>
     public DateTimeOffset? Time { get; init; }
 
     /// <summary>Selects the entry with this index, which is included. Each group has its own indexes, so name one.</summary>
     public long? Index { get; init; }
 
     /// <summary>
-    /// The <see cref="ArchivePeriod.Timeline"/> to replay, of one group. The default, null, selects it by the target, and prefers
-    /// this cluster's own to those of its predecessors.
+    /// The <see cref="ArchivePeriod.Timeline"/> to replay, of one group. The default, null, means the running group's own. For
+    /// a group that waits for a restore, it means the only open one, and the replay is refused if there are several.
     /// </summary>
     public string? Timeline { get; init; }
-
-    /// <summary>How far from <see cref="Time"/> a period may be if none covers it. Only a listing of commands sets it.</summary>
-    internal TimeSpan Tolerance { get; init; }
 
     /// <summary>Whether the result is restored at once, so that repeating a restore must not undo later writes.</summary>
     internal bool IsForRestore { get; init; }
@@ -30,7 +30,7 @@ public sealed record ArchiveTarget
 
 /// <summary>A range of a group's log in which the archive can restore every index and every time.</summary>
 /// <param name="Group">The group's name.</param>
-/// <param name="Timeline">The history that it belongs to. A forced recovery, a gap and a new cluster each begin one.</param>
+/// <param name="Timeline">The history that it belongs to. A new cluster and a forced recovery each begin one.</param>
 /// <param name="FirstIndex">The first index that can be restored.</param>
 /// <param name="From">The time of that entry.</param>
 /// <param name="LastIndex">The last index that can be restored.</param>
@@ -38,8 +38,14 @@ public sealed record ArchiveTarget
 public sealed record ArchivePeriod(
     string Group, string Timeline, long FirstIndex, DateTimeOffset From, long LastIndex, DateTimeOffset To)
 {
-    /// <summary>Whether another cluster has written it, such as a lost predecessor.</summary>
-    public bool IsForeign { get; init; }
+    /// <summary>Whether the running group writes its timeline.</summary>
+    public bool IsCurrent { get; init; }
+
+    /// <summary>Whether its timeline is open. A lost cluster is restored from a closed one only if that is named.</summary>
+    public bool IsOpen { get; init; }
+
+    /// <summary>The path or URL of its newest base, which is an ordinary backup of the group.</summary>
+    public string NewestBase { get; init; } = string.Empty;
 }
 
 /// <summary>A command in the log archive.</summary>

@@ -57,7 +57,7 @@ internal sealed class ArchiveReplay : IAsyncDisposable
     /// <param name="folder">Its timeline.</param>
     /// <param name="stored">The base.</param>
     /// <param name="onStateBlock">Also receives the state machine's own blocks; null if nobody does.</param>
-    public async Task<BaseHeader> LoadAsync(TimelineFolder folder, StoredBase stored, Action<ReadOnlyMemory<byte>>? onStateBlock)
+    public async Task<BackupGroup> LoadAsync(TimelineFolder folder, StoredBase stored, Action<ReadOnlyMemory<byte>>? onStateBlock)
     {
         var name = await RunAsync(static replica =>
         {
@@ -77,7 +77,8 @@ internal sealed class ArchiveReplay : IAsyncDisposable
                     + $"only renamed, start the group with raft.state-machine.name = {header.StateMachine}");
             }
 
-            if (await RunAsync(replica => replica.Load(block)).ConfigureAwait(false))
+            await RunAsync(replica => replica.Load(block)).ConfigureAwait(false);
+            if (header.IsInState)
             {
                 onStateBlock?.Invoke(block);
             }
@@ -124,7 +125,7 @@ internal sealed class ArchiveReplay : IAsyncDisposable
     /// <summary>The process may also run the group's server, which the replay must not starve.</summary>
     private void RequireRoom()
     {
-        const string Remedy = "or replay in a process that is only a client (docs/operations/archive.md)";
+        const string Remedy = "or replay in a process that is only a client (docs/operations/backup.md)";
         if (_resources.FindHeapShortage(0) is not null)
         {
             throw new ReplayException($"the replayed state does not fit into this process's memory; raise its limit, {Remedy}");

@@ -4,7 +4,7 @@ using Raft.Actors.StateMachine.Replaying;
 namespace Raft.Backups.Archiving;
 
 /// <summary>A replay that has loaded its base, and the log that it has yet to apply.</summary>
-internal sealed record LoadedReplay(ArchiveReplay Replay, BaseHeader Base, ArchivedLog Log, ReplayPlan Plan);
+internal sealed record LoadedReplay(ArchiveReplay Replay, BackupGroup Base, ArchivedLog Log, ReplayPlan Plan);
 
 /// <summary>Finds a target in one group's archive, and starts its replay.</summary>
 /// <param name="group">The group.</param>
@@ -12,6 +12,7 @@ internal sealed record LoadedReplay(ArchiveReplay Replay, BaseHeader Base, Archi
 internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnvironment> environment)
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     public ArchivedGroup Group => group;
@@ -25,24 +26,12 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         }
         catch (Exception failure)
             when (failure is BackupException or ReplayException or IOException or InvalidDataException
-                or MalformedMessageException or UnauthorizedAccessException)
+                or MalformedMessageException or UnauthorizedAccessException or RaftRequestException)
         {
             throw new BackupException(
-                $"failed to read the log archive of group '{group.Name}': {failure.Message.TrimEnd('.')}. Nothing was changed",
+                $"failed to use the log archive of group '{group.Name}': {failure.Message.TrimEnd('.')}. Nothing was changed",
                 cause: failure);
         }
-    }
-
-    /// <summary>Lists the periods of all groups that have had this name, in the order of their starts.</summary>
-    public async Task<List<Period>> ListPeriodsAsync(CancellationToken cancellationToken)
-    {
-        var periods = new List<Period>();
-        foreach (var folder in await group.ListTimelinesAsync(cancellationToken).ConfigureAwait(false))
-        {
-            periods.AddRange((await TimelineSurvey.RunAsync(folder, null, cancellationToken).ConfigureAwait(false)).Periods);
-        }
-
-        return [.. periods.OrderBy(static period => period.First.Timestamp)];
     }
 
     /// <summary>Returns the group's configuration; empty if no server responds, for an archive needs no cluster.</summary>
@@ -50,12 +39,43 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         (await TryRequestAsync<ConfigurationInfo>(new GetConfiguration(), ResponseTimeout, cancellationToken)
             .ConfigureAwait(false))?.Configuration ?? Configuration.Empty;
 
-    /// <summary>Returns the period that a target means. A running group first archives what it has acknowledged.</summary>
+    /// <summary>Returns what any server knows of the archive; null if none responds.</summary>
+    public async Task<ArchiveStatus?> FindStatusAsync(CancellationToken cancellationToken) =>
+        (await TryRequestAsync<RaftStatus>(new GetStatus(), ResponseTimeout, cancellationToken).ConfigureAwait(false))?.Archive;
+
+    /// <summary>Returns the index that a target means. A running group first archives what it has acknowledged.</summary>
     /// <exception cref="BackupException">The target is not restorable, is ambiguous, or may not be the latest write.</exception>
-    public async Task<Period> SelectAsync(ArchiveTarget target, CancellationToken cancellationToken)
+    public async Task<RestorePoint> SelectAsync(ArchiveTarget target, CancellationToken cancellationToken)
+    {
+        TimeSearch[] searches = target.Time is { } time ? [new(time)] : [];
+        var timeline = await ListTimelineAsync(target, searches, cancellationToken).ConfigureAwait(false);
+        if (searches is [var search])
+        {
+            return group.HasLog
+                ? await timeline.FindTimeAsync(search, cancellationToken).ConfigureAwait(false)
+                : timeline.FindBase(search.Time);
+        }
+
+        try
+        {
+            return target.Index is { } index ? timeline.FindIndex(index) : timeline.FindLatest();
+        }
+        catch (InvalidDataException)
+        {
+            await RequestRepairAsync(timeline, timeline.Periods[^1].Bases[^1], cancellationToken).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Lists the timeline that a target means: the named one, the running group's own, or the only open one.</summary>
+    /// <param name="target">The target.</param>
+    /// <param name="searches">The searches that receive its segments.</param>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    public async Task<ArchivedTimeline> ListTimelineAsync(
+        ArchiveTarget target, TimeSearch[] searches, CancellationToken cancellationToken)
     {
         // Only the leader knows which write is the latest, so that target waits for an election as any request does.
-        var needsLeader = target == ArchiveTarget.Latest;
+        var needsLeader = target is { Time: null, Index: null, Timeline: null };
         var timeout = needsLeader ? group.Client.Settings.Timeout : ResponseTimeout;
         var configuration = await FindConfigurationAsync(cancellationToken).ConfigureAwait(false);
         if (needsLeader && !IsServing(configuration))
@@ -63,66 +83,74 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             configuration = await FindCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
 
-        var own = configuration.Identity;
-        var ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
-        var isArchived = ends.Exists(
-            end => end.Timeline.Group == own && !ArchivedLog.Includes(target, end.Last with { Index = end.Last.Index + 1 }));
-        var isServing = IsServing(configuration);
+        var status = IsServing(configuration) ? await FindStatusAsync(cancellationToken).ConfigureAwait(false) : null;
+        var isOwn = target.Timeline is null || target.Timeline == status?.Timeline;
+        var isArchived = status?.LastIndex >= target.Index || status?.RestorableTo > target.Time;
         Applied? barrier = null;
-        if (isServing && !isArchived)
+        if (IsServing(configuration) && isOwn && !isArchived)
         {
-            barrier = await FlushAsync(timeout, cancellationToken).ConfigureAwait(false);
-            ends = await ListEndsAsync(target, cancellationToken).ConfigureAwait(false);
+            barrier = await TryRequestAsync<Applied>(new ApplyBarrier(), timeout, cancellationToken).ConfigureAwait(false);
+            status = barrier is null ? status : await FlushAsync(barrier.Index, cancellationToken).ConfigureAwait(false);
         }
 
-        var period = PeriodSelection.Select(await ListPeriodsAsync(cancellationToken).ConfigureAwait(false), own, target);
-        if (target is { Time: null, Index: null })
+        var ends = await group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false);
+        var end = TimelineChoice.ToRead(ends, target.Timeline ?? status?.Timeline);
+        if (target.Timeline is null && IsServing(configuration) && end.Timeline.Group != configuration.Identity)
         {
-            PeriodSelection.RequireLatest(period, ends, own);
+            throw new BackupException(
+                "the group already serves, but the archive has only another cluster's timeline. To use that anyway, add --group "
+                + $"{group.Name} --timeline {end.Timeline.Name}");
         }
 
         if (needsLeader && !configuration.IsAwaitingRestore)
         {
-            RequireAcknowledged(period, own, barrier);
+            RequireAcknowledged(end, status, barrier);
         }
 
-        var isForeign = period.Timeline.Group != own;
-        if (target is { IsForRestore: true, Timeline: null } && isServing && isForeign)
+        var timeline = await ArchivedTimeline.ListAsync(end.Folder, searches, cancellationToken).ConfigureAwait(false);
+        timeline.Others = ends.FindAll(other => other != end);
+        return timeline;
+    }
+
+    /// <summary>
+    /// Tells the leader that a replay from a base has failed, if the latest write depends on that base. The leader then reports
+    /// the archive as unhealthy until it has written a new one.
+    /// </summary>
+    public async Task RequestRepairAsync(ArchivedTimeline timeline, StoredBase stored, CancellationToken cancellationToken)
+    {
+        var status = await FindStatusAsync(cancellationToken).ConfigureAwait(false);
+        if (status?.Timeline == timeline.Folder.Timeline.Name && StoredBase.TryParse($"{status.Base}") is { } current
+            && current.Last.Index <= stored.Last.Index)
         {
-            throw new BackupException(
-                "that moment is of an earlier cluster, but the group already serves, and its writes would be lost. To replace "
-                + $"them anyway, add --group {group.Name} --timeline {period.Timeline.Name}");
+            var request = new WakeArchiver(stored.Last.Index, IsRepair: true);
+            await TryRequestAsync<RaftStatus>(request, ResponseTimeout, cancellationToken).ConfigureAwait(false);
         }
-
-        return period;
     }
 
     /// <summary>Loads the newest usable base that is not beyond a start, and verifies the log from there to the target.</summary>
-    /// <param name="period">The period.</param>
-    /// <param name="start">The base must not be beyond this, unless it is the period's first.</param>
-    /// <param name="target">The target.</param>
+    /// <param name="point">The target.</param>
+    /// <param name="start">The base must not be beyond this index, unless it is the period's first.</param>
     /// <param name="onStateBlock">Also receives the blocks of the base's state machine; null if nobody does.</param>
     /// <param name="cancellationToken">Cancels the replay.</param>
     public async Task<LoadedReplay> LoadAsync(
-        Period period, ArchiveTarget start, ArchiveTarget target, Action<ReadOnlyMemory<byte>>? onStateBlock,
-        CancellationToken cancellationToken)
+        RestorePoint point, long start, Action<ReadOnlyMemory<byte>>? onStateBlock, CancellationToken cancellationToken)
     {
-        var bases = period.Bases.Where(one => one == period.Bases[0] || ArchivedLog.Includes(start, one.Last)).Reverse();
+        var bases = point.Period.Bases.Where((one, position) => position == 0 || one.Last.Index <= start).Reverse();
         InvalidDataException? firstFailure = null;
         foreach (var stored in bases)
         {
-            var log = new ArchivedLog(period, stored.Last, target);
-            var plan = await log.PlanAsync(cancellationToken).ConfigureAwait(false);
+            var log = point.Timeline.ReadLog(stored.Last, point.Index);
+            var plan = await log.PlanAsync(stored, cancellationToken).ConfigureAwait(false);
             var replay = new ArchiveReplay(group, environment(), cancellationToken);
             LoadedReplay? loaded = null;
             try
             {
                 if (plan.MayIncludeSkipped(stored.Last.Index))
                 {
-                    throw new InvalidDataException($"the base at {stored.Last} may include a command that the group has skipped");
+                    throw new InvalidDataException($"the base at {stored.Moment} may include a command that the group has skipped");
                 }
 
-                var header = await replay.LoadAsync(period.Folder, stored, onStateBlock).ConfigureAwait(false);
+                var header = await replay.LoadAsync(point.Timeline.Folder, stored, onStateBlock).ConfigureAwait(false);
                 loaded = new LoadedReplay(replay, header, log, plan);
                 return loaded;
             }
@@ -130,6 +158,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             {
                 // An older base leads to the same state, with a longer replay.
                 firstFailure ??= unusable;
+                await RequestRepairAsync(point.Timeline, stored, cancellationToken).ConfigureAwait(false);
             }
             finally
             {
@@ -167,69 +196,48 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         return Configuration.Empty;
     }
 
-    /// <summary>Refuses a period as the latest, unless it reaches an entry that the running group has just committed.</summary>
-    private void RequireAcknowledged(Period period, GroupIdentity own, Applied? barrier)
+    /// <summary>Refuses a timeline as the latest, unless it has an entry that the running group has just committed.</summary>
+    private void RequireAcknowledged(TimelineEnd end, ArchiveStatus? status, Applied? barrier)
     {
         if (barrier is null)
         {
             throw new BackupException(
                 "no leader has confirmed that the archive has the latest writes, because the group does not respond or accepts "
-                + $"no writes. See 'raftctl status'. The archive ends at {period.Last}; to replay only that far, add --group "
-                + $"{group.Name} --timeline {period.Timeline.Name}");
+                + $"no writes. See 'raftctl status'. The archive ends at {end.End}; to replay only that far, add --group "
+                + $"{group.Name} --timeline {end.Timeline.Name}");
         }
 
-        if (!PeriodSelection.Reaches(period, own, barrier))
+        // The listing alone could show the entries of a copy, and the leader alone could have another store.
+        var isListed = !group.HasLog || (end.Last.Index >= barrier.Index && end.Last.Term >= barrier.Term);
+        if (!isListed || status?.Timeline != end.Timeline.Name || !(status.LastIndex >= barrier.Index))
         {
             throw new BackupException(
-                $"{group.Store.Location} lacks the running group's latest writes, and ends at {period.Last}. See 'raftctl "
+                $"{group.Store.Location} lacks the running group's latest writes, and ends at {end.End}. See 'raftctl "
                 + "status', and check that all servers have this store; or choose a time or an index");
         }
     }
 
-    private async Task<List<(Timeline Timeline, LogPosition Last)>> ListEndsAsync(
-        ArchiveTarget target, CancellationToken cancellationToken)
+    /// <summary>Waits a while until the leader has archived an entry. Returns its status; null if there is no leader.</summary>
+    private async Task<ArchiveStatus?> FlushAsync(long index, CancellationToken cancellationToken)
     {
-        var ends = new List<(Timeline, LogPosition)>();
-        var folders = await group.ListTimelinesAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var folder in folders.Where(one => one.Timeline.Name == (target.Timeline ?? one.Timeline.Name)))
-        {
-            if (await folder.FindLastSegmentAsync(cancellationToken).ConfigureAwait(false) is { } last)
-            {
-                ends.Add((folder.Timeline, last.Last));
-            }
-        }
-
-        return ends;
-    }
-
-    /// <summary>Appends an empty entry, and waits a while until it is archived.</summary>
-    /// <returns>The entry; null if no leader has committed it within the timeout.</returns>
-    private async Task<Applied?> FlushAsync(TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var barrier = await TryRequestAsync<Applied>(new ApplyBarrier(), timeout, cancellationToken).ConfigureAwait(false);
-        if (barrier is null)
-        {
-            return null;
-        }
-
         var startedAt = group.Time.GetTimestamp();
-        while (group.Time.GetElapsedTime(startedAt) < group.Settings.MaxLag)
+        var status = await TryRequestAsync<RaftStatus>(new WakeArchiver(), ResponseTimeout, cancellationToken).ConfigureAwait(false);
+        var archive = status?.Archive;
+        while (group.Time.GetElapsedTime(startedAt) < FlushTimeout)
         {
-            var status = await TryRequestAsync<RaftStatus>(new GetStatus(), ResponseTimeout, cancellationToken)
-                .ConfigureAwait(false);
-
             // Any server may respond. A follower without an archiver knows nothing of the leader's progress.
-            var isHopeless = status is null or { Role: RaftRole.Leader, Archive: null or { Lag: null } };
-            var archive = status?.Archive;
-            if (isHopeless || (archive?.LastIndex >= barrier.Index && archive.Lag <= group.Time.GetElapsedTime(startedAt)))
+            var isHopeless = status is null or { Role: RaftRole.Leader, Archive: null or { NotArchived: not null } };
+            if (isHopeless || (archive is { Base: not null } && archive.LastIndex >= index))
             {
                 break;
             }
 
             await Task.Delay(PollInterval, group.Time, cancellationToken).ConfigureAwait(false);
+            status = await TryRequestAsync<RaftStatus>(new GetStatus(), ResponseTimeout, cancellationToken).ConfigureAwait(false);
+            archive = status?.Archive ?? archive;
         }
 
-        return barrier;
+        return archive;
     }
 
     private async Task<T?> TryRequestAsync<T>(IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Archiving;
 using Raft.Actors.StateMachine.Exporting;
+using Raft.Actors.Storage.Restore;
 
 namespace Raft.Backups.Archiving;
 
@@ -22,7 +23,7 @@ internal sealed class BaseWriter(ArchivedGroup group, TimelineFolder folder, App
         StoredBase stored = null!;
         await run.RetryAsync(async attempt =>
         {
-            var export = await StateExport.OpenAsync(group.System, group.Client, OpenExport.WholeReplica, attempt, run)
+            var export = await StateExport.OpenAsync(group.System, group.Client, includesSessions: true, attempt, run)
                 .ConfigureAwait(false);
             stored = await StoreAsync(export, stopping).ConfigureAwait(false);
         }).ConfigureAwait(false);
@@ -73,14 +74,14 @@ internal sealed class BaseWriter(ArchivedGroup group, TimelineFolder folder, App
             .ConfigureAwait(false);
         return stored;
 
-        async Task<BackupGroup> DescribeAsync(Actors.Storage.Restore.BlockDigest state)
+        async Task<BackupGroup> DescribeAsync(BlockDigest state)
         {
             var part = new BackupPart(BaseFormat.StatePart, head.Index, head.Version, state.Bytes, state.Checksum)
             {
                 Time = stored.Moment.Time,
                 LogTime = export.LogTime,
             };
-            return new BackupGroup(group.Name, group.Backup.Kind, part)
+            return new BackupGroup(group.Name, part)
             {
                 Identity = log.Group.ToString(),
                 StateMachine = export.StateMachine,

@@ -21,11 +21,35 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
     public async Task<IReadOnlyList<ArchivedCommand>> RunAsync(
         ArchiveTarget around, TimeSpan within, CancellationToken cancellationToken)
     {
-        var period = await reader.SelectAsync(around with { Tolerance = within }, cancellationToken).ConfigureAwait(false);
-        var from = around.Time!.Value - within;
-        var (replay, _, log, plan) = await reader.LoadAsync(
-            period, new() { Time = from.AddMilliseconds(-1) }, new() { Time = around.Time + within }, _text.ObserveBlock,
-            cancellationToken).ConfigureAwait(false);
+        var time = around.Time!.Value;
+        TimeSearch[] searches = [new(time - within - TimeSpan.FromMilliseconds(1)), new(time + within)];
+        var timeline = await reader.ListTimelineAsync(around with { Time = time + within }, searches, cancellationToken)
+            .ConfigureAwait(false);
+        var first = await searches[0].FindFirstBeyondAsync(timeline.Folder, cancellationToken).ConfigureAwait(false);
+        var last = await searches[1].FindLastReachedAsync(timeline.Folder, cancellationToken).ConfigureAwait(false);
+        var periods = timeline.Periods.RemoveAll(period => !(period.Last.Index >= first?.Index && period.First.Index <= last?.Index));
+        if (periods.IsEmpty)
+        {
+            throw timeline.NotCovered(time);
+        }
+
+        foreach (var period in periods.TakeWhile(_ => _commands.Count < limit))
+        {
+            var point = new RestorePoint(timeline, period, Math.Min(period.Last.Index, last!.Index));
+            await ListAsync(point, first!.Index, IsInSpan, cancellationToken).ConfigureAwait(false);
+        }
+
+        return _commands;
+
+        // An entry without a real time lies between others of the span.
+        bool IsInSpan(LogEntry entry) => entry.Index >= first!.Index
+            && (entry.RealTime is null || (Moment.Of(entry).Time - time).Duration() <= within);
+    }
+
+    private async Task ListAsync(RestorePoint point, long first, Func<LogEntry, bool> isListed, CancellationToken cancellationToken)
+    {
+        var (replay, _, log, plan) =
+            await reader.LoadAsync(point, first - 1, _text.ObserveBlock, cancellationToken).ConfigureAwait(false);
         await using var disposal = replay.ConfigureAwait(false);
         var machine = await replay.RunAsync(static replica => replica.State.Machine).ConfigureAwait(false);
 
@@ -33,7 +57,7 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
         plan = plan with { Expected = null };
         await foreach (var segment in log.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            var listed = segment.Entries.Where(entry => entry.Timestamp >= from.ToUnixTimeMilliseconds())
+            var listed = segment.Entries.Where(isListed)
                 .ToDictionary(static entry => entry.Index, _ => new Outcome(reader.Group.Client.Actor));
             ImmutableArray<PendingReply> replies = [.. listed.Select(static one => new PendingReply(one.Key, one.Value))];
             await replay.ApplyAsync(segment.Entries, plan, replies).ConfigureAwait(false);
@@ -52,8 +76,6 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
                 break;
             }
         }
-
-        return _commands;
     }
 
     private static string? Describe(LogEntry entry, string? text, IStateMachine machine) => entry.Kind switch
@@ -85,7 +107,7 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
         if (_commands.Count < limit && text.Contains(match ?? string.Empty, StringComparison.OrdinalIgnoreCase))
         {
             var shown = text.Length > MaxTextLength ? $"{text[..MaxTextLength]}… ({text.Length} characters)" : text;
-            _commands.Add(new ArchivedCommand(entry.Index, LogPosition.Of(entry).Time, shown));
+            _commands.Add(new ArchivedCommand(entry.Index, Moment.Of(entry).Time, shown));
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class FollowerCheck(ArchivedGroup group)
         var subject = (term, timeline, name, HasSegment: leaders.Segment is not null);
         var isRepeated = _last is { Problem: null } && _last.Subject == subject;
         var pause = isRepeated ? Interval : RetryInterval;
-        if (_last?.Subject != subject || group.Time.GetElapsedTime(_last.StartedAt) >= pause)
+        if (_last is null || _last.Subject != subject || group.Time.GetElapsedTime(_last.StartedAt) >= pause)
         {
             _running = new Attempt(subject, group.Time.GetTimestamp());
             var segment = StoredSegment.TryParse(leaders.Segment ?? string.Empty);

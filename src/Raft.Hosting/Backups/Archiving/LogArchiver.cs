@@ -29,7 +29,7 @@ internal sealed class LogArchiver
     // Why this follower's last leader does not archive at all.
     private volatile string? _mismatch;
     private volatile bool _isFollowing;
-    private bool _isLagKnown;
+    private volatile bool _isLagKnown;
 
     // The timelines for which the group has waited. Once it serves, an operator has decided about them.
     private (List<TimelineEnd> Timelines, long ListedAt)? _predecessors;
@@ -57,7 +57,10 @@ internal sealed class LogArchiver
         var observed = _observed;
         var lag = observed.Status.Lag.GetValueOrDefault() + Time.GetElapsedTime(observed.At);
         var mismatch = _isFollowing ? _mismatch ?? _followerCheck.Problem : null;
-        var problem = mismatch ?? observed.Status.Problem;
+
+        // The maintenance's results must not wait for the next step, which may be an hour away.
+        var status = _leading is { } leading ? DescribeProgress(leading, leading.Maintenance.Coverage) : observed.Status;
+        var problem = mismatch ?? status.Problem;
         if (problem is null && lag > Settings.MaxLag)
         {
             problem = $"the log archive is {(long)lag.TotalSeconds} s behind, and a loss of all servers would cost that: "
@@ -69,7 +72,7 @@ internal sealed class LogArchiver
             problem ??= "this follower has not checked its access to the log archive yet";
         }
 
-        return observed.Status with { Lag = _group.HasLog ? lag : null, Problem = problem, DiffersFromLeader = mismatch is not null };
+        return status with { Lag = _group.HasLog ? lag : null, Problem = problem, DiffersFromLeader = mismatch is not null };
     }
 
     /// <summary>Archives until it is cancelled. It never fails.</summary>
@@ -379,9 +382,8 @@ internal sealed class LogArchiver
             return TimeSpan.Zero;
         }
 
-        // The status shows the maintenance's results only at the next step.
-        var awaitsBase = coverage.Failure is null && log.Entries.IsEmpty
-            && (coverage.Base is not { } newest || newest.Build != log.Build || newest.Last.Index <= log.BaseRequest.BaseAfter);
+        // The lag falls only at the first step after the base.
+        var awaitsBase = coverage is { Base: null, Failure: null } && log.Entries.IsEmpty;
         return awaitsBase ? ElectionPollInterval : Settings.Interval;
     }
 
@@ -414,8 +416,7 @@ internal sealed class LogArchiver
             _isLagKnown = true;
         }
 
-        var problem = status.Problem ?? (_isLagKnown ? null : "the log archive is catching up after a restart");
-        _observed = new Observation(status with { Problem = problem }, completeAt);
+        _observed = new Observation(status with { Problem = FindProblem(leading.Log, coverage) }, completeAt);
     }
 
     private ArchiveStatus DescribeProgress(Leadership leading, TimelineCoverage coverage)
@@ -444,6 +445,11 @@ internal sealed class LogArchiver
             return coverage.Failure;
         }
 
+        if (!_isLagKnown && _observed.Failure is { } failure)
+        {
+            return $"the log cannot be archived: {failure}";
+        }
+
         if (coverage.Base is not { } newest || coverage.Rivals is not { } rivals
             || (log.BaseRequest.IsRepair && newest.Last.Index <= log.BaseRequest.BaseAfter))
         {
@@ -460,12 +466,15 @@ internal sealed class LogArchiver
             return $"the newest base is from {newest.Moment}, and the next one is overdue";
         }
 
-        return rivals is [var rival, ..]
-            ? $"the store has another open timeline, {rival}, so a restore could not tell which is wanted, and nothing expires. "
-                + "It is from a forced recovery, from another cluster with this URL, or has writes that rolled-back volumes have "
-                + $"lost (docs/operations/backup.md, Timelines). If it is not wanted, run 'raftctl archive close --group "
-                + $"{_group.Name} --timeline {rival.Timeline.Name}'"
-            : null;
+        if (rivals is [var rival, ..])
+        {
+            return $"the store has another open timeline, {rival}, so a restore could not tell which is wanted, and nothing "
+                + "expires. It is from before a forced recovery, is from another cluster with this URL, or has writes that "
+                + "rolled-back volumes have lost (docs/operations/backup.md, Timelines). If it is not wanted, run 'raftctl "
+                + $"archive close --group {_group.Name} --timeline {rival.Timeline.Name}'";
+        }
+
+        return _isLagKnown ? null : "the log archive is catching up after a restart";
     }
 
     private void Report(string failure)

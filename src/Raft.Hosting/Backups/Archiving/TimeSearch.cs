@@ -11,6 +11,8 @@ internal sealed class TimeSearch(DateTimeOffset time)
     private StoredSegment? _lastReached;
     private StoredSegment? _firstBeyond;
 
+    public DateTimeOffset Time => time;
+
     /// <inheritdoc cref="TimelineSurvey.Add"/>
     public void Add(StoredSegment segment)
     {
