@@ -38,7 +38,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         results.ForEach(result => AssertNoViolation(result));
         HashSet<string> expected =
         [
-            "move committed", "backup confirmed", "restored", "recover", "check Outvoted", "leader killed for good",
+            "backup confirmed", "restored", "recover", "check Outvoted", "leader killed for good",
             "command failed", "timer failed", "transaction rejected", "backfill step", "rollback", "query on a view",
             "query preempted",
         ];

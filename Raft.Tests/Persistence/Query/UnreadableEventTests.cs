@@ -16,7 +16,10 @@ public sealed class UnreadableEventTests
         await using var group = directories;
         await (await group.Application.StartAsync("one")).WriteAsync(Named.Unreadable);
 
-        await Assert.ThrowsAsync<RaftPersistenceException>(
+        var failure = await Assert.ThrowsAnyAsync<Exception>(
             () => group.Application.ToListAsync(group.Application.Queries.CurrentAllEvents(Offset.NoOffset())));
+
+        // Akka.Streams may wrap the exception.
+        Assert.IsType<RaftPersistenceException>((failure as AggregateException)?.InnerException ?? failure);
     }
 }

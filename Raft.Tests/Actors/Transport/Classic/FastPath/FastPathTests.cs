@@ -16,6 +16,8 @@ namespace Raft.Tests.Actors.Transport.Classic.FastPath;
 /// </summary>
 public sealed class FastPathTests : IAsyncLifetime
 {
+    private const long ProbeSequence = long.MaxValue;
+
     private const string Types = """
         raft.types = [
           "Raft.Tests.Actors.Protocol.Serialization.Deposit, Raft.Tests",
@@ -293,18 +295,21 @@ public sealed class FastPathTests : IAsyncLifetime
     {
         await RepeatUntilAsync(
             () => FastPathConnections.Of(here).Find(server.Path.Address) is { IsOpen: true } && _received.Count > 0,
-            () => server.Tell(Beat(0), sender));
-        server.Tell(Beat(long.MaxValue), sender);
-        while (Next().Message is not Heartbeat { Sequence: long.MaxValue })
-        {
-            // Discard the messages sent before the marker.
-        }
+            () => server.Tell(Beat(ProbeSequence), sender));
     }
 
     private (object Message, IActorRef Sender) Next()
     {
-        Assert.True(_received.TryTake(out var next, Timeout), "no message was received");
-        return next;
+        while (true)
+        {
+            Assert.True(_received.TryTake(out var next, Timeout), "no message was received");
+
+            // A probe that took Akka.Remote's path may arrive after later messages that took the fast one.
+            if (next.Message is not Heartbeat { Sequence: ProbeSequence })
+            {
+                return next;
+            }
+        }
     }
 
     private sealed class Collector(BlockingCollection<(object Message, IActorRef Sender)> received) : UntypedActor
