@@ -96,7 +96,7 @@ internal sealed class Safeguards(
     {
         state.Metrics.SetIntegrity(_integrity.Status);
         leader?.Followers.AnnounceTrust(_integrity.IsTrusted);
-        var changed = new IntegrityChanged(_integrity.History, _integrity.IsolationReason ?? _integrity.ReplayMismatch);
+        var changed = new IntegrityChanged(_integrity.History, _integrity.IsolationReason ?? _integrity.ReplayProblem);
         if (changed != _reported)
         {
             _reported = changed;

@@ -22,6 +22,8 @@ internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
 
     public string Signature { get; init; } = SignedKey;
 
+    public bool FailsSnapshots { get; init; }
+
     public object? Apply(in Command command)
     {
         beforeChange?.Invoke();
@@ -37,7 +39,8 @@ internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
 
     public object? Query(object query) => new Notes([.. _keys]);
 
-    public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_keys);
+    public IStateMachineSnapshot TakeSnapshot() =>
+        FailsSnapshots ? throw new IOException("a transient error") : JsonSnapshot.Of(_keys);
 
     public IStateMachineRestore BeginRestore()
     {

@@ -44,8 +44,8 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
     /// </summary>
     public bool? IsHashable { get; set; }
 
-    /// <summary>Describes how the replayed state differs from the acknowledged one; null if it does not.</summary>
-    public string? ReplayMismatch { get; set; }
+    /// <summary>Describes why the replayed state has not passed the replay check; null otherwise.</summary>
+    public string? ReplayProblem { get; set; }
 
     /// <summary>
     /// This replica's hashing progress in the latest consistency check that it has started; null if there is none.
@@ -112,7 +112,7 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
         LastCheck = LastCheck,
         NotChecked = ExplainNoChecks(),
         Problem = IsolationReason
-            ?? ReplayMismatch
+            ?? ReplayProblem
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
             ?? StorageDamage
             ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),

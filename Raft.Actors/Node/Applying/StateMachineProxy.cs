@@ -299,7 +299,7 @@ internal sealed class StateMachineProxy(
     public void StopAt(StateMachineFault fault)
     {
         StoppedAt = fault;
-        integrity.ReplayMismatch = fault.IsReplayMismatch ? FaultDescription : null;
+        integrity.ReplayProblem = fault.IsOfReplayCheck ? FaultDescription : null;
     }
 
     /// <summary>

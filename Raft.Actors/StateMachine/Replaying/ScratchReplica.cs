@@ -141,9 +141,14 @@ internal sealed class ScratchReplica : IReplicaControl, IDisposable
             new ApplyCommitted(log, log.LastIndex, replies) { Skips = skips, Expected = expected }, ref nextReply);
         if (_condition.Fault is { } fault)
         {
-            var remedy = fault.IsReplayMismatch
-                ? "Use the build that wrote the log, or accept this build's result with raft.integrity.check-replay = off"
-                : $"Use a build that can apply it, or choose an index below {fault.Index}";
+            var remedy = fault switch
+            {
+                { IsReplayMismatch: true } =>
+                    "Use the build that wrote the log, or accept this build's result with raft.integrity.check-replay = off",
+                { IsOfReplayCheck: true } =>
+                    "Fix the cause and try again, or accept an unchecked result with raft.integrity.check-replay = off",
+                _ => $"Use a build that can apply it, or choose an index below {fault.Index}",
+            };
             throw new ReplayException($"{fault.Description}. {remedy}", fault.Cause);
         }
     }

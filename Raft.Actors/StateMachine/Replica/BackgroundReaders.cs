@@ -26,23 +26,12 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
     public ICanonicalSnapshot? TakeCanonicalSnapshot(
         out bool? isHashable, ReadOnlyMemory<byte> selection = default, string verb = "hash")
     {
-        isHashable = false;
-        if (!IsAtAppliedIndex)
-        {
-            return null;
-        }
-
         state.Commit();
         try
         {
-            var snapshot = state.TakeView(selection);
-            isHashable = snapshot is ICanonicalSnapshot;
-            if (snapshot is not ICanonicalSnapshot)
-            {
-                snapshot.Dispose();
-            }
-
-            return snapshot as ICanonicalSnapshot;
+            var snapshot = TakeCanonicalSnapshotOrThrow(selection);
+            isHashable = snapshot is not null;
+            return snapshot;
         }
         catch (Exception exception)
         {
@@ -50,6 +39,23 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
             OnReadFailed(verb, exception);
             return null;
         }
+    }
+
+    /// <summary>Takes a canonical snapshot of a committed state. Returns null if the state machine provides none.</summary>
+    public ICanonicalSnapshot? TakeCanonicalSnapshotOrThrow(ReadOnlyMemory<byte> selection = default)
+    {
+        if (!IsAtAppliedIndex)
+        {
+            return null;
+        }
+
+        var snapshot = state.TakeView(selection);
+        if (snapshot is not ICanonicalSnapshot)
+        {
+            snapshot.Dispose();
+        }
+
+        return snapshot as ICanonicalSnapshot;
     }
 
     public IActorRef Start(IEnumerable<long> steps, IDisposable? resource, long bytesPerSecond)

@@ -11,10 +11,20 @@ internal sealed class ReplayHashes(
     private (IActorRef Reader, RecordedHash Position, StateHasher Hasher)? _stop;
     private bool _hasRecordedBacklog;
 
-    /// <summary>Returns false, and stops the state machine, if the state differs from the recorded one.</summary>
+    /// <summary>Returns false, and stops the state machine, if the state differs from the recorded one or fails to hash.</summary>
     public bool TryVerify(RecordedHash expected)
     {
-        if (HashNow() is not { } actual || actual.Format != expected.Hash.Format)
+        var hash = HashNow(out var failure);
+        if (failure is not null)
+        {
+            // A damaged state is replaced like any other. Otherwise the node tries the whole replay again.
+            var cause = failure is StateDamagedException ? failure : new ReplayUncheckedException(expected, failure);
+            replica.Control.Fail(new StateMachineFault(expected.Index, expected.Term, expected.Index, cause));
+            return false;
+        }
+
+        // With another format, the application declares that the two builds' snapshots cannot be compared.
+        if (hash is not { } actual || actual.Format != expected.Hash.Format)
         {
             replica.Log.Warning(
                 "{Server} did not check its replay up to entry {Index}: its state has no hash of the recorded format",
@@ -105,8 +115,14 @@ internal sealed class ReplayHashes(
 
     private bool TryRecordNow(JournalIdentity journal, bool isAcknowledged)
     {
-        if (state is not { Disk: null, Layer: null } || !replica.Settings.AreChecksEnabled || HashNow() is not { } hash)
+        if (state is not { Disk: null, Layer: null } || !replica.Settings.AreChecksEnabled)
         {
+            return false;
+        }
+
+        if (HashNow(out var failure) is not { } hash)
+        {
+            readers.OnReadFailed("hash", failure);
             return false;
         }
 
@@ -120,18 +136,20 @@ internal sealed class ReplayHashes(
     }
 
     // This blocks the actor on purpose: no query, snapshot or backup may see the state before the result is known.
-    private StateHash? HashNow()
+    private StateHash? HashNow(out Exception? failure)
     {
+        failure = null;
         try
         {
-            using var snapshot = readers.TakeCanonicalSnapshot(out _);
+            state.Commit();
+            using var snapshot = readers.TakeCanonicalSnapshotOrThrow();
             var hasher = snapshot is null ? null : new StateHasher(state.Sessions.CanonicalBytes(), snapshot);
             _ = hasher?.Steps().Sum();
             return hasher?.Hash;
         }
-        catch (Exception failure)
+        catch (Exception exception)
         {
-            readers.OnReadFailed("hash", failure);
+            failure = exception;
             return null;
         }
     }

@@ -76,7 +76,7 @@ internal sealed class SkipRequests(
                 + $"entries up to {machine.LastApplied}";
         }
 
-        if (fault.IsReplayMismatch)
+        if (fault.IsOfReplayCheck)
         {
             return $"no entry has failed on leader {state.Self}: {machine.FaultDescription}";
         }

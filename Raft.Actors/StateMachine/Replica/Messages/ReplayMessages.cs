@@ -21,3 +21,8 @@ internal sealed record StopRecorded(bool NeedsSnapshot);
 internal sealed class ReplayMismatchException(RecordedHash expected, StateHash actual) : Exception(
     $"its replay of the log differs from what was acknowledged: after entry {expected.Index}, the state's hash is {actual} "
     + $"instead of {expected.Hash}. The state machine has changed without a new version, or is not deterministic");
+
+/// <summary>The cause of a <see cref="StateMachineFault"/> after a replay that may or may not be right.</summary>
+internal sealed class ReplayUncheckedException(RecordedHash expected, Exception failure) : Exception(
+    $"its replay of the log could not be checked: it failed to hash its state after entry {expected.Index}: {failure.Message}",
+    failure);

@@ -124,9 +124,12 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
 
     public bool IsReplayMismatch => Cause is ReplayMismatchException;
 
+    /// <summary>Whether the replay check has not passed. No entry is to blame then, so none may be skipped.</summary>
+    public bool IsOfReplayCheck => Cause is ReplayMismatchException or ReplayUncheckedException;
+
     public string Description => this switch
     {
-        { IsReplayMismatch: true } => Cause.Message,
+        { IsOfReplayCheck: true } => Cause.Message,
         { IsUnreadable: true } => $"the command of {Location} cannot be decoded: {Cause.Message}",
         _ => $"the state machine threw at {Location}: {Cause.Message}",
     };
@@ -135,6 +138,8 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     {
         { IsReplayMismatch: true } =>
             "Start this server with the previous build and settings (docs/operations/troubleshooting.md, Replay differs)",
+        { IsOfReplayCheck: true } =>
+            "Fix the cause, or start this server with the previous build (docs/operations/troubleshooting.md, Replay differs)",
         { IsUnreadable: true } => "Start this server with the previous release, or with one that can read the entry "
             + "(docs/guide/serialization.md, Evolving commands and state)",
         _ => "Fix the state machine, which must return a refusal as a result, or skip the entry "

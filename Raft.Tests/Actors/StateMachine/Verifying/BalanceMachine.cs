@@ -37,6 +37,16 @@ internal sealed class BalanceMachineBuild
 
     /// <summary>The number of initial snapshot attempts that throw.</summary>
     public int FailingSnapshots { get; set; }
+
+    /// <summary>The number of the next snapshots that throw when they are read.</summary>
+    public int UnreadableSnapshots { get; set; }
+
+    public void FailHashes(int count, bool throwsInBlocks)
+    {
+        Snapshots = 0;
+        FailingSnapshots = throwsInBlocks ? 0 : count;
+        UnreadableSnapshots = throwsInBlocks ? count : 0;
+    }
 }
 
 /// <summary>
@@ -56,18 +66,19 @@ internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
 
     public virtual IStateMachineSnapshot TakeSnapshot() =>
         ++build.Snapshots <= build.FailingSnapshots ? throw new IOException("a transient error")
-        : build.Format is { } format ? new Snapshot(Balance, format)
+        : build.Format is { } format ? new Snapshot(Balance, format, isUnreadable: build.UnreadableSnapshots-- > 0)
         : new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"balance {Balance}")));
 
     public IStateMachineRestore BeginRestore() =>
         StreamRestore.Of(
             stream => long.Parse(new StreamReader(stream).ReadToEnd().Split(' ')[1], provider: null), value => Balance = value);
 
-    private sealed class Snapshot(long balance, string format) : ICanonicalSnapshot
+    private sealed class Snapshot(long balance, string format, bool isUnreadable) : ICanonicalSnapshot
     {
         public string Format => format;
 
-        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => [Encoding.UTF8.GetBytes($"balance {balance}")];
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() =>
+            isUnreadable ? throw new IOException("a transient error") : [Encoding.UTF8.GetBytes($"balance {balance}")];
 
         public void Dispose()
         {

@@ -39,6 +39,41 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
         await AwaitBalance(100);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Changed_build_whose_first_hash_throws_is_still_refused(bool throwsInBlocks)
+    {
+        StartGroup(1);
+        await Pay(awaitsCheck: true);
+
+        BuildOf(Id(1)).FailHashes(1, throwsInBlocks);
+        await Deploy(fee: 3, isGraceful: false, All);
+
+        await AwaitMismatch(this[1]);
+        await Deploy(fee: 0, isGraceful: true, All);
+        await AwaitBalance(100);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Server_whose_hash_keeps_throwing_serves_nothing_until_a_retry_succeeds(bool throwsInBlocks)
+    {
+        StartGroup(1);
+        await Pay(awaitsCheck: true);
+
+        BuildOf(Id(1)).FailHashes(int.MaxValue, throwsInBlocks);
+        await Deploy(fee: 0, isGraceful: false, All);
+
+        var status = await AwaitStatus(this[1], static one => one.Integrity.Problem?.Contains("could not be checked") == true);
+        Assert.IsAssignableFrom<RaftFailure>(await ReadStale(this[1]));
+        Assert.IsType<SkipRefused>(await Ask<object>(this[1], new SkipEntry(status.Failure!.Index, status.Failure.Term)));
+        BuildOf(Id(1)).FailHashes(0, throwsInBlocks);
+        await ElapseTime(24 * this[1].Settings.RestartMaxBackoff);
+        await AwaitBalance(100);
+    }
+
     [Fact]
     public async Task Mismatch_cannot_be_skipped_like_a_poison_command()
     {

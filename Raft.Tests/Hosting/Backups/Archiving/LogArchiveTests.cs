@@ -488,6 +488,24 @@ public sealed class LogArchiveTests
     }
 
     [Fact]
+    public async Task Replay_whose_hash_throws_is_refused()
+    {
+        var failsSnapshots = false;
+        await using var cluster = new ArchivingCluster();
+        cluster.Groups = raft => raft.AddGroup(Diary, () => new Notebook { FailsSnapshots = failsSnapshots }, Notebook.Types);
+        await cluster.Start().WaitUntilArchivedAsync();
+        await cluster.WriteAsync("a");
+        var check = await cluster.Client.RequestAsync<Applied>(new VerifyReplicas());
+        await WaitAsync(async () => (await cluster.StatusAsync()).Integrity.LastCheck?.Index >= check.Index);
+        await cluster.RestartAsync(losesDisks: true);
+        failsSnapshots = true;
+
+        var refused = await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest));
+
+        Assert.Contains("could not be checked", refused.Message);
+    }
+
+    [Fact]
     public async Task Replay_with_a_factory_that_returns_the_servers_own_instance_is_refused()
     {
         var only = new Notebook();
