@@ -24,23 +24,12 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
     /// <param name="verb">What the log says has failed, if taking the snapshot does.</param>
     public ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable, string verb = "hash")
     {
-        isHashable = false;
-        if (!IsAtAppliedIndex)
-        {
-            return null;
-        }
-
         state.Commit();
         try
         {
-            var snapshot = state.TakeView();
-            isHashable = snapshot is ICanonicalSnapshot;
-            if (snapshot is not ICanonicalSnapshot)
-            {
-                snapshot.Dispose();
-            }
-
-            return snapshot as ICanonicalSnapshot;
+            var snapshot = TakeCanonicalSnapshotOrThrow();
+            isHashable = snapshot is not null;
+            return snapshot;
         }
         catch (Exception exception)
         {
@@ -48,6 +37,23 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
             OnReadFailed(verb, exception);
             return null;
         }
+    }
+
+    /// <summary>Takes a canonical snapshot of a committed state. Returns null if the state machine provides none.</summary>
+    public ICanonicalSnapshot? TakeCanonicalSnapshotOrThrow()
+    {
+        if (!IsAtAppliedIndex)
+        {
+            return null;
+        }
+
+        var snapshot = state.TakeView();
+        if (snapshot is not ICanonicalSnapshot)
+        {
+            snapshot.Dispose();
+        }
+
+        return snapshot as ICanonicalSnapshot;
     }
 
     public IActorRef Start(IEnumerable<long> steps, IDisposable? resource, long bytesPerSecond)
