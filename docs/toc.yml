@@ -52,8 +52,6 @@
     href: operations/maintenance.md
   - name: Backup and restore
     href: operations/backup.md
-  - name: Restore to any moment
-    href: operations/archive.md
   - name: Tables, timers and messages
     href: operations/data.md
   - name: Troubleshooting

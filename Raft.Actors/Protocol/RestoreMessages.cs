@@ -81,7 +81,7 @@ internal sealed record OpenGroup(GroupIdentity Group) : IRaftRequest
     /// <summary>The reason with which a group refuses requests until then.</summary>
     public const string Reason =
         "the group is new, and waits to learn whether it replaces a lost one. If its log archive has a predecessor, run "
-        + "'raftctl archive restore --latest', or 'raftctl archive start-empty' (docs/operations/archive.md). If the "
+        + "'raftctl archive restore --latest', or 'raftctl archive start-empty' (docs/operations/backup.md). If the "
         + "application cannot start without its data, start it with Raft__Rescue=true first";
 }
 

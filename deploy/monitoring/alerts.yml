@@ -175,4 +175,4 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The loss of all servers would cost group {{ $labels.group }} {{ $value | humanizeDuration }} of writes.
-          description: The log archive is behind. 'raftctl status' gives the store's error (docs/operations/archive.md).
+          description: The log archive is behind. 'raftctl status' gives the store's error (docs/operations/backup.md).

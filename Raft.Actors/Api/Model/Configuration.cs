@@ -74,7 +74,7 @@ public sealed class Configuration : IEquatable<Configuration>
 
     /// <summary>
     /// Whether the group refuses commands and reads, because it is new and may replace a lost one whose log was archived
-    /// (docs/operations/archive.md). Callers cannot see it, so equality ignores it.
+    /// (docs/operations/backup.md). Callers cannot see it, so equality ignores it.
     /// </summary>
     internal bool IsAwaitingRestore { get; init; }
 

@@ -28,7 +28,7 @@ internal static class HealthRules
     public static string ExplainWait(RaftStatus status) => status.Archive is { NotArchived: null } archive
         ? archive.Problem ?? OpenGroup.Reason
         : $"the group is new, and waits to learn whether its log archive has a predecessor, but {status.ServerId} does not "
-            + "archive it; give all servers the same raft.backup settings (docs/operations/archive.md)";
+            + "archive it; give all servers the same raft.backup settings (docs/operations/backup.md)";
 
     /// <summary>Returns whether a server has read its journal, and has never seen an election or a leader.</summary>
     public static bool IsBeforeFirstLeader(RaftStatus status) =>

@@ -40,6 +40,14 @@ internal sealed class DurableLog
     /// <summary>Returns the candidate that the server voted for in a term.</summary>
     public ServerId VoteIn(long term) => _votes.GetValueOrDefault(term);
 
+    /// <summary>Returns the state of a copy of the disk, without its earlier votes.</summary>
+    public DurableLog Copy()
+    {
+        var copy = new DurableLog { Term = Term, Journal = Journal, SnapshotNumber = SnapshotNumber };
+        copy._entries.AddRange(_entries);
+        return copy;
+    }
+
     public void Change(HardStateChanged change)
     {
         Term = change.Term;

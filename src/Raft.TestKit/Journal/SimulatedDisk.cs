@@ -179,6 +179,19 @@ internal sealed class SimulatedDisk
     public void Recover(RecoveryPlan plan, TimeSpan clockOffset) =>
         Preload(plan.Events((SimulatedScheduler.Epoch + _world.Elapsed + clockOffset).ToUnixTimeMilliseconds()));
 
+    /// <summary>Copies the journal and its snapshots to an empty disk, as a snapshot of the volume does.</summary>
+    public void CopyTo(SimulatedDisk target)
+    {
+        foreach (var (sequenceNr, row) in _rows)
+        {
+            target._rows.Add(sequenceNr, row);
+        }
+
+        target.HighestSequenceNr = HighestSequenceNr;
+        target.Durable = Durable.Copy();
+        Snapshots.CopyTo(target.Snapshots);
+    }
+
     /// <summary>Moves the journal and its snapshots aside. The state of a durable state machine stays.</summary>
     public void QuarantineJournal()
     {

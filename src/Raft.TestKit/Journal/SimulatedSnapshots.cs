@@ -61,6 +61,14 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
         _rows.Clear();
     }
 
+    public void CopyTo(SimulatedSnapshots target)
+    {
+        foreach (var (sequenceNr, row) in _rows)
+        {
+            target._rows.Add(sequenceNr, row);
+        }
+    }
+
     public void Remove(long sequenceNr) => _rows.Remove(sequenceNr);
 
     /// <summary>

@@ -26,6 +26,9 @@ internal sealed record LedgerPage(long[] List, long Revision, bool HasTimer, lon
 internal class Ledger(LedgerService service, Replica? replica, SeededRandom random)
     : IStateMachine, ITimedStateMachine, IVersionedStateMachine
 {
+    /// <summary>A command that throws.</summary>
+    public const string Poison = "poison";
+
     public static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(12);
 
     public int SupportedVersion { get; } = replica?.Server.SupportedVersion ?? int.MaxValue;
@@ -38,6 +41,11 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
 
     public object? Apply(in Command command)
     {
+        if (command.Value is Poison)
+        {
+            throw new SimulatedFaultException("a simulated bug in a command");
+        }
+
         CheckClock(command);
         State = State with { Revision = command.Revision, Divergence = replica?.Divergence?.Id ?? State.Divergence };
         service.OnHeld(replica, State.Divergence);

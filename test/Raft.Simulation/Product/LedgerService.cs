@@ -40,6 +40,9 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, Ledge
 
     private SimulatedUploads Uploads => field ??= new(Cluster.World.Seed);
 
+    /// <summary>Creates a state machine that the model does not follow.</summary>
+    public IStateMachine NewDetachedMachine() => new Ledger(this, null, Random);
+
     public void OnHeld(Replica? replica, long divergence)
     {
         if (Find(divergence) is { } found && found.Origin == replica?.Group)

@@ -9,9 +9,10 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>
-/// Runs the real archivers of a service against a <see cref="SimulatedBucket"/>, and checks four rules. A replay to an index
-/// equals the backup that was taken there. A server that reports a lag and no problem can restore all that is older. The
-/// retention keeps its period. A new group whose predecessor has an archive serves only after an operator has acted.
+/// Runs the real archivers of a service against a <see cref="SimulatedBucket"/>, and checks these rules beside the
+/// <see cref="ArchiveRules"/>. A replay to an index equals the backup that was taken there. A server that reports a lag and no
+/// problem can restore all that is older. A new group whose predecessor has an archive serves only after an operator has acted.
+/// A restore gives the original's history, or is refused.
 /// </summary>
 /// <param name="service">The service.</param>
 /// <param name="newMachine">Creates a state machine that belongs to no replica.</param>
@@ -25,18 +26,24 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     private readonly Dictionary<ServerId, Process> _processes = [];
     private readonly List<(TimeSpan At, History History, long Index)> _applied = [];
     private readonly List<(History History, Archive Backup)> _backups = [];
-    private List<Period> _periods = [];
+    private bool _isClosing;
     private bool _mustWait;
     private bool _isRestoringLoss;
 
-    private SimulatedCluster Cluster => service.Cluster;
+    public ArchiveRules Rules => field ??= new ArchiveRules(service, Settings);
 
-    private ArchiveSettings Settings => field ??= new(
+    /// <summary>Whether a <see cref="ClusterCopy"/> has used the bucket.</summary>
+    public bool HasHadCopy { get; set; }
+
+    public ArchiveSettings Settings => field ??= new(
         TimeSpan.FromMilliseconds(_random.Pick(300, 1000)), TimeSpan.FromSeconds(_random.Pick(6, 20, 3600)), _random.Pick(1, 3))
     {
         SegmentBytes = _random.Pick(300, 1 << 20),
         IdleInterval = TimeSpan.FromSeconds(_random.Pick(5, 60)),
+        CheckInterval = TimeSpan.FromSeconds(_random.Pick(1, 3)),
     };
+
+    private SimulatedCluster Cluster => service.Cluster;
 
     private History? CurrentHistory => service.Group.Leader?.Node is { } leader ? History.Of(leader) : null;
 
@@ -66,12 +73,21 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
     }
 
+    /// <summary>Waits until the operator is not closing a timeline, who would know better than to do that in a disaster.</summary>
+    public Task AwaitOperatorAsync() => Cluster.UntilAsync(() => !_isClosing);
+
     public RaftEnvironment Connect(SimulatedServer server, RaftEnvironment environment)
     {
         _processes.GetValueOrDefault(server.Id)?.Stopping.Cancel();
         _processes[server.Id] = new Process(server, environment);
         return environment with { Settings = environment.Settings with { IsLogArchived = true } };
     }
+
+    /// <summary>Returns the bucket as a process of the original cluster, or of a copy, sees it.</summary>
+    public IObjectStore Connect(Func<bool> isAlive, ClusterCopy? copy) =>
+        Cluster.Bucket.Connect(isAlive, key => Rules.OnPut(key, copy), key => Rules.OnDelete(key, copy));
+
+    public Task<List<TimelineEnd>> ListEndsAsync() => GroupOn(Cluster.Bucket.Truth).ListEndsAsync(static _ => true, default);
 
     public void StartArchiver(SimulatedServer server)
     {
@@ -82,7 +98,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         // The service's client does not exist until its first servers have started.
         Cluster.Spawn(() =>
         {
-            process.Archiver = new LogArchiver(GroupOn(Cluster.Bucket.Connect(() => incarnation.IsAlive)), supervisor);
+            process.Archiver = new LogArchiver(GroupOn(Connect(() => incarnation.IsAlive, copy: null)), supervisor);
             process.Environment.Metrics.DescribeArchive = process.Archiver.Describe;
             return process.Archiver.RunAsync(process.Stopping.Token);
         });
@@ -98,6 +114,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     {
         Cluster.Spawn(WatchAsync);
         Cluster.Spawn(OperateAsync);
+        Cluster.Spawn(CloseRivalsAsync);
         Cluster.Spawn(SampleAsync);
     }
 
@@ -121,15 +138,16 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         foreach (var backup in _backups.TakeLast(4).ToList())
         {
             await ReplayBackupAsync(backup, Cluster.Bucket.Truth);
+            await ReplayTimeAsync(Cluster.Bucket.Truth);
         }
     }
 
     private string? FindWrongTimeline(ArchiveStatus status) =>
-        Timeline.TryParse(status.Timeline ?? string.Empty) is { } timeline && History.Of(timeline) != CurrentHistory
-            ? $"it is written to {timeline.Name}, which is the timeline of another history"
+        status.Timeline is { } name && History.Of(Timeline.Parse(name)) != CurrentHistory
+            ? $"it is written to {name}, which is the timeline of another history"
             : null;
 
-    private IObjectStore Connect() => Cluster.Bucket.Connect(static () => true);
+    private IObjectStore Connect() => Connect(static () => true, copy: null);
 
     private ArchivedGroup GroupOn(IObjectStore store) => new(Cluster.World.System, service.Backup, store, Settings);
 
@@ -174,7 +192,6 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             if (round % 5 == 0)
             {
                 await CheckLagAsync(History.Of(leader));
-                await CheckRetentionAsync();
             }
         }
     }
@@ -182,11 +199,12 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     /// <summary>Checks the figure of every running server against the objects that the bucket really has.</summary>
     private async Task CheckLagAsync(History history)
     {
-        var periods = (await ReaderOn(Cluster.Bucket.Truth).ListPeriodsAsync(default)).FindAll(history.Has);
-        var restorable = periods.Select(static period => period.Last.Index).DefaultIfEmpty().Max();
+        var periods = await ListPeriodsAsync(history);
+        var restorable = periods.Select(static one => one.Period.Last.Index).DefaultIfEmpty().Max();
         foreach (var (server, process) in _processes)
         {
-            if (FindClaim(process, history) is not { } claimedAt)
+            // A leader sees a copy's objects in its timeline only at its next check.
+            if (FindClaim(process, history) is not { } claimedAt || (HasHadCopy && !Cluster.IsHealed))
             {
                 continue;
             }
@@ -201,31 +219,11 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
     }
 
-    /// <summary>Checks that whatever was restorable stays so, until it is older than the retention.</summary>
-    private async Task CheckRetentionAsync()
-    {
-        var periods = await ReaderOn(Cluster.Bucket.Truth).ListPeriodsAsync(default);
-        var cutoff = (Cluster.Time.GetUtcNow() - Settings.Retention).ToUnixTimeMilliseconds();
-        foreach (var earlier in _periods.Where(earlier => earlier.Last.Timestamp > cutoff))
-        {
-            var from = Math.Max(earlier.First.Timestamp, cutoff);
-            if (!periods.Exists(now =>
-                now.Timeline == earlier.Timeline && now.First.Timestamp <= from && now.Last.Index >= earlier.Last.Index))
-            {
-                Cluster.Report(
-                    $"the retention has deleted too much; {earlier.Timeline.Name} had {earlier.First} to {earlier.Last}");
-            }
-        }
-
-        _periods = periods;
-    }
-
     /// <summary>Returns the time before which a server claims that every write is restorable; null if it has a problem.</summary>
     private TimeSpan? FindClaim(Process process, History history) =>
         process.Server.Observe() is { } node && History.Of(node) == history
         && process.Archiver?.Describe() is { Problem: null, Lag: { } lag } status
-        && Timeline.TryParse(status.Timeline ?? string.Empty) is { } timeline
-        && history == History.Of(timeline)
+        && status.Timeline is { } name && history.Has(Timeline.Parse(name))
             ? Cluster.Now - lag - Tolerance
             : null;
 
@@ -248,6 +246,27 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         bool IsWaiting() => service.Group.Leader?.Node?.Configuration.IsAwaitingRestore == true;
     }
 
+    /// <summary>Closes each timeline that the leader's health check names, as an operator does who knows the running group.</summary>
+    private async Task CloseRivalsAsync()
+    {
+        while (true)
+        {
+            await Cluster.DelayAsync(_random.Between(OperatorDelay, (Cluster.IsHealed ? 1 : 5) * OperatorDelay));
+            var problem = service.Group.Leader is { } leader ? _processes[leader.Id].Archiver?.Describe().Problem : null;
+            if (problem?.Split("--timeline ") is [_, var named] && !service.IsRewinding)
+            {
+                var client = new ArchiveClient([service.Backup], [ReaderOn(Connect())], static _ => string.Empty);
+                _isClosing = true;
+                if (await Cluster.TryAsync(client.CloseTimelineAsync(service.Name, named.TrimEnd('\''))))
+                {
+                    Cluster.Coverage.Count("timeline closed", named);
+                }
+
+                _isClosing = false;
+            }
+        }
+    }
+
     /// <summary>Takes backups, which the model judges, and compares replays with them while the faults go on.</summary>
     private async Task SampleAsync()
     {
@@ -265,6 +284,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             {
                 _backups.Add((history, await writing));
                 await ReplayBackupAsync(_random.Pick<(History, Archive)>([.. _backups]), Connect());
+                await ReplayTimeAsync(Connect());
             }
         }
     }
@@ -277,10 +297,9 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             return null;
         }
 
-        var periods = await ReaderOn(Cluster.Bucket.Truth).ListPeriodsAsync(default);
-        if (periods.Find(one => sample.History.Has(one) && one.First.Index <= index && index <= one.Last.Index) is not { } period
-            || await TryExportAsync(new ArchiveTarget { Index = index, Timeline = period.Timeline.Name }, store)
-                is not { } replayed)
+        var periods = await ListPeriodsAsync(sample.History);
+        if (periods.Find(one => one.Period.Contains(index) && Rules.IsOriginal(one.Timeline, index)).Timeline is not { } timeline
+            || await TryExportAsync(new ArchiveTarget { Index = index, Timeline = timeline.Name }, store) is not { } replayed)
         {
             return null;
         }
@@ -288,10 +307,40 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         Cluster.Coverage.Count("archive replayed", $"{service.Name} {index}");
         if (replayed.Index != index || service.Keys.Exists(key => !replayed.Lists[key].SequenceEqual(backup.Lists[key])))
         {
-            Cluster.Report($"a replay differs from the backup at its index; {service.Name} at {index}, {period.Timeline.Name}");
+            Cluster.Report($"a replay differs from the backup at its index; {service.Name} at {index}, {timeline.Name}");
         }
 
         return replayed;
+    }
+
+    /// <summary>Replays to a time that the running group's timeline covers.</summary>
+    private async Task ReplayTimeAsync(IObjectStore store)
+    {
+        if (CurrentHistory is not { } history || await ListPeriodsAsync(history) is not [.., var (timeline, period)])
+        {
+            return;
+        }
+
+        var from = _applied.Find(one => one.History == history && one.Index >= period.First.Index).At;
+        var time = _random.Between(from, Cluster.Now);
+        var target = new ArchiveTarget { Time = SimulatedScheduler.Epoch + time, Timeline = timeline.Name };
+        if (await TryExportAsync(target, store) is { } replayed && Rules.KnowsTrueTime(history.Group)
+            && Rules.IsOriginal(timeline, long.MaxValue))
+        {
+            Rules.CheckTime(timeline, time, replayed.Index);
+        }
+    }
+
+    private async Task<List<(Timeline Timeline, Period Period)>> ListPeriodsAsync(History history)
+    {
+        var periods = new List<(Timeline, Period)>();
+        foreach (var end in (await ListEndsAsync()).Where(end => history.Has(end.Timeline)))
+        {
+            var timeline = await ArchivedTimeline.ListAsync(end.Folder, [], default);
+            periods.AddRange(timeline.Periods.Select(period => (end.Timeline, period)));
+        }
+
+        return periods;
     }
 
     /// <summary>Replays the archive. Returns null if that is refused for a reason that the faults explain.</summary>
@@ -326,15 +375,25 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
         string[] ofBucket = ["simulated failure"];
         string[] ofRetention = ["no longer", "does not cover", "no base in a timeline"];
-        string[] ofLoss = ["no base of it", "can restore only up to", "several clusters", "no leader has confirmed"];
-        var mayHaveExpired = Settings.BaseInterval < TimeSpan.FromMinutes(1);
-        return ofBucket.Concat(mayHaveExpired ? ofRetention : []).Concat(_isRestoringLoss && target.Index is null ? ofLoss : [])
-            .Any(reason => refusal.Contains(reason, StringComparison.Ordinal));
+        string[] ofLoss =
+        [
+            "no base of it", "no base in a timeline", "can restore only up to", "several open timelines", "timelines are closed",
+            "no leader has confirmed",
+        ];
+        return Mentions(ofBucket)
+            || (Settings.BaseInterval < TimeSpan.FromMinutes(1) && Mentions(ofRetention))
+            || (_isRestoringLoss && target == ArchiveTarget.Latest && Mentions(ofLoss))
+            || (target.Time is not null && Mentions("does not cover"))
+            || (Cluster.Clocks.HaveStepped && Mentions("could mean any index"))
+            || (HasHadCopy && target != ArchiveTarget.Latest && Mentions("two copies of the cluster"));
+
+        bool Mentions(params string[] reasons) => reasons.Any(reason => refusal.Contains(reason, StringComparison.Ordinal));
     }
 
     private async Task LoseClusterAsync()
     {
         await RecoveryActions.CloseAsync(service);
+        await AwaitOperatorAsync();
         var history = CurrentHistory;
         var claimedAt = history is null ? null : _processes.Values.Max(process => FindClaim(process, history));
         _isRestoringLoss = true;
@@ -363,13 +422,13 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     }
 
     /// <summary>The log of one group between two forced recoveries, in which an index has one meaning.</summary>
-    private sealed record History(GroupIdentity Group, long Recoveries)
+    public sealed record History(GroupIdentity Group, long Recoveries)
     {
         public static History Of(in NodeObservation node) => new(node.Configuration.Identity, Timeline.RecoveriesOf(node.Term));
 
         public static History Of(Timeline timeline) => new(timeline.Group, timeline.Recoveries);
 
-        public bool Has(Period period) => Of(period.Timeline) == this;
+        public bool Has(Timeline timeline) => Of(timeline) == this;
     }
 
     private sealed record Process(SimulatedServer Server, RaftEnvironment Environment)

@@ -109,6 +109,7 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
             Cluster.Report($"{violation}; {Name} {replica}");
         }
 
+        service.Archiving?.Rules.Observe(node);
         CheckIntegrity(replica, node);
         RareStates.Observe(replica, node);
         CheckHistory(replica, node);

@@ -50,6 +50,25 @@ internal static class RoutineActions
         }
     }
 
+    /// <summary>Sends a command at which every replica stops, and skips it.</summary>
+    public static async Task SkipAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        if (RecoveryActions.PickService(run, static one => one is LedgerService) is not { } service)
+        {
+            return;
+        }
+
+        await RecoveryActions.ExclusivelyAsync(run, service, async () =>
+        {
+            var sending = cluster.TryAsync(service.Admin.ApplyAsync(Ledger.Poison, TimeSpan.FromSeconds(1)));
+            cluster.Spawn(() => SkipWheneverStoppedAsync(service));
+            await sending;
+            await cluster.UntilAsync(() => service.Group.Leader?.Node is { StoppedAt: 0 } leader
+                && leader.LastApplied == leader.Log.LastIndex);
+        });
+    }
+
     public static async Task TransferAsync(StepRun run)
     {
         var service = run.Pick(run.Cluster.Services)!;
@@ -145,5 +164,19 @@ internal static class RoutineActions
     {
         run.Begin(string.Join(' ', run.Cluster.Members));
         return run.Cluster.UntilAsync(() => run.Cluster.Services.TrueForAll(Runbook.HasWantedMembers), Timeout);
+    }
+
+    // A command whose outcome is unknown may still commit much later.
+    private static async Task SkipWheneverStoppedAsync(Service service)
+    {
+        while (true)
+        {
+            await service.Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+            if (service.Group.Leader?.Node is { StoppedAt: > 0 } leader && leader.Log.TermAt(leader.StoppedAt) is { } term
+                && await service.Cluster.TryAsync(service.Admin.RequestAsync<EntrySkipped>(new SkipEntry(leader.StoppedAt, term))))
+            {
+                service.Cluster.Coverage.Count("skipped", service.Name);
+            }
+        }
     }
 }

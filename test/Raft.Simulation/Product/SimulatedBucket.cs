@@ -14,6 +14,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     /// <summary>The objects as they are, at once and without faults.</summary>
     public IObjectStore Truth => new Connection(this, isAlive: null);
 
+    public IEnumerable<string> Keys => _objects.Keys;
+
     public static async Task FailAsync(StepRun run)
     {
         var bucket = run.Cluster.Bucket;
@@ -29,7 +31,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     public bool HasFolder(string folder) => _objects.Keys.Any(key => key.StartsWith($"{folder}/", StringComparison.Ordinal));
 
     /// <summary>Returns a process's client. A dead process's calls never return, but those on their way arrive.</summary>
-    public IObjectStore Connect(Func<bool> isAlive) => new Connection(this, isAlive);
+    public IObjectStore Connect(Func<bool> isAlive, Action<string> onPut, Action<string> onDelete) =>
+        new Connection(this, isAlive) { OnPut = onPut, OnDelete = onDelete };
 
     /// <summary>Carries a call to the bucket, and its response back.</summary>
     private async Task CallAsync(Action effect, bool isWrite, Func<bool> isAlive, CancellationToken cancellationToken)
@@ -63,11 +66,16 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     {
         public string Location => "bucket";
 
+        public Action<string>? OnPut { get; init; }
+
+        public Action<string>? OnDelete { get; init; }
+
         public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
         {
             using var content = new MemoryStream();
             await write(content);
             var bytes = content.ToArray();
+            OnPut?.Invoke(key);
             await CallAsync(() => bucket._objects[key] = bytes, isWrite: true, cancellationToken);
         }
 
@@ -94,8 +102,11 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
                     : new ListedObject(one.Key[prefix.Length..end], 0, IsFolder: true);
         }
 
-        public Task DeleteAsync(string key, CancellationToken cancellationToken) =>
-            CallAsync(() => bucket._objects.Remove(key), isWrite: true, cancellationToken);
+        public Task DeleteAsync(string key, CancellationToken cancellationToken)
+        {
+            OnDelete?.Invoke(key);
+            return CallAsync(() => bucket._objects.Remove(key), isWrite: true, cancellationToken);
+        }
 
         public void Dispose()
         {

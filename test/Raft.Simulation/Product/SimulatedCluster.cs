@@ -62,6 +62,9 @@ internal sealed class SimulatedCluster : ClientEnvironment
     /// <summary>A service of another cluster, whose archive an operator restores by mistake; null until then.</summary>
     public Service? ForeignService { get; set; }
 
+    /// <summary>The servers of each <see cref="ClusterCopy"/>.</summary>
+    public List<SimulatedHosts> Copies { get; } = [];
+
     public List<Archive> Archives { get; } = [];
 
     public IEnumerable<ReplicaGroup> Groups => Services.Select(static service => service.Group);
@@ -82,8 +85,9 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public override IActorRef Resolve(IActorRefProvider provider, string address, string name)
     {
-        var service = Services.Find(one => ServerPath.NameOf(one.Name) == name) ?? ForeignService!;
-        return service.Hosts.Connect(default, address);
+        var hosts = Services.Find(one => ServerPath.NameOf(one.Name) == name)?.Hosts
+            ?? Copies.Find(one => ServerPath.NameOf(one.Name) == name) ?? ForeignService!.Hosts;
+        return hosts.Connect(default, address);
     }
 
     public List<SimulatedProcess> ProcessesOf(ServerId server) => Services.ConvertAll(service => service.ProcessOf(server));

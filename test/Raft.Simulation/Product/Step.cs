@@ -51,6 +51,9 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
         new("archive restore", IsFault: false, LogArchiving.RestoreMomentAsync),
         new("archived loss", IsFault: false, LogArchiving.LoseClusterAsync),
+        new("clone", IsFault: false, ClusterCopy.CloneAsync),
+        new("rollback", IsFault: false, ClusterCopy.RollBackAsync),
+        new("skip", IsFault: false, RoutineActions.SkipAsync),
         new("new group", IsFault: false, RecoveryActions.BootstrapAgainAsync),
         new("recover", IsFault: false, RecoveryActions.RecoverAsync),
         new("slow start", IsFault: false, PodActions.StallFirstElectionAsync),
@@ -82,15 +85,16 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         var steps = new List<Step>();
         var isTyped = ClusterPlan.Draw(seed).Features is ["typed"];
         var isArchived = ClusterPlan.Draw(seed).IsArchived;
-        var stepsClocks = SeededRandom.Stream(seed, "clocks").Chance(isTyped ? 0.4 : 0.15);
+        var stepsClocks = SeededRandom.Stream(seed, "clocks").Chance(isTyped || isArchived ? 0.4 : 0.15);
+        var mayLoseEpoch = isTyped || isArchived || !stepsClocks;
         var kinds = Kinds.Select(static kind => (kind.Name, Kind: kind)).Concat(RetiredDraws.Steps);
-        foreach (var (name, kind) in kinds.Where(named => isTyped || !stepsClocks || !MayLoseEpoch.Contains(named.Name)))
+        foreach (var (name, kind) in kinds.Where(named => mayLoseEpoch || !MayLoseEpoch.Contains(named.Name)))
         {
             var random = SeededRandom.Stream(seed, $"step {name}");
             var isCommon = name is "backup" or "divergence" or "damaged row" or "burst" or "release"
                 || RetiredDraws.CommonSteps.Contains(name);
             var isDrawn = name == "clock step" ? stepsClocks : random.Chance(isCommon ? 0.6 : 0.3);
-            if (name is "bad bucket" or "archive restore" or "archived loss")
+            if (name is "bad bucket" or "archive restore" or "archived loss" or "clone" or "rollback" or "skip")
             {
                 isDrawn = isArchived && random.Chance(0.6);
             }

@@ -23,6 +23,8 @@ internal sealed class WallClocks(SimulatedCluster cluster)
 
     public TimeSpan OffsetOf(ServerId server) => _offsets.GetValueOrDefault(server);
 
+    public bool HasNeverStepped(ServerId server) => !_offsets.ContainsKey(server);
+
     public void Step(ServerId server, TimeSpan by)
     {
         var offset = OffsetOf(server) + by;

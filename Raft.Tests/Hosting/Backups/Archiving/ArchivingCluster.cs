@@ -93,6 +93,28 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         Start();
     }
 
+    /// <summary>Restarts the servers, and copies their disks meanwhile. The result restarts them with those copies.</summary>
+    public async Task<Func<Task>> CopyDisksAsync()
+    {
+        await StopAsync();
+        string[] disks = [.. Enumerable.Range(0, size).Select(server => _directory[$"n{server}"])];
+        var files = disks.SelectMany(static disk => Directory.GetFiles(disk, "*", SearchOption.AllDirectories))
+            .ToDictionary(static path => path, File.ReadAllBytes);
+        Start();
+        return async () =>
+        {
+            await StopAsync();
+            Array.ForEach(disks, static disk => Directory.Delete(disk, recursive: true));
+            foreach (var (path, content) in files)
+            {
+                Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+                await File.WriteAllBytesAsync(path, content);
+            }
+
+            Start();
+        };
+    }
+
     /// <summary>Makes every call of the store fail, until the result is called.</summary>
     public Action BreakStore()
     {
@@ -152,6 +174,16 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
 
     public Task<string?> FindProblemAsync(HealthCheckKind kind, string group = Diary) =>
         new ServerHealth(Runtime.ActorSystem, group).FindProblemAsync(kind, Store.WaitTimeout, default);
+
+    /// <summary>Lets the leader check the store now, and returns the problem that it knew before.</summary>
+    public async Task<string?> CheckAsync() => (await Client.RequestAsync<RaftStatus>(new WakeArchiver())).Archive!.Problem;
+
+    /// <summary>Waits until the group's timeline has a base, and returns its name.</summary>
+    public async Task<string> FindTimelineAsync()
+    {
+        await WaitAsync(async () => (await StatusAsync()).Archive?.RestorableTo is not null);
+        return (await StatusAsync()).Archive!.Timeline!;
+    }
 
     public async Task<string> WaitForProblemAsync(HealthCheckKind kind, string text, string group = Diary)
     {

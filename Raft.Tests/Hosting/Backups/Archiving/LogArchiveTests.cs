@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Servers.Health;
 using Raft.Backups;
@@ -161,9 +160,9 @@ public sealed class LogArchiveTests
         Assert.Empty(await cluster.Runtime.Archive.StartEmptyAsync());
         await cluster.WriteAsync("new");
         Assert.Equal(["new"], await cluster.ReplayAsync(ArchiveTarget.Latest));
-        var old = Assert.Single(await cluster.Runtime.Archive.ListPeriodsAsync(), static period => period.IsForeign);
+        var old = Assert.Single(await cluster.Runtime.Archive.ListPeriodsAsync(), static period => !period.IsCurrent);
         Assert.Equal(["old"], await cluster.ReplayAsync(new ArchiveTarget { Timeline = old.Timeline }));
-        Assert.Equal(["old"], await cluster.ReplayAsync(new ArchiveTarget { Time = old.To }));
+        Assert.Equal(["old"], await cluster.ReplayAsync(new ArchiveTarget { Time = old.To, Timeline = old.Timeline }));
         await cluster.StopAsync();
         cluster.BreakStore();
         await cluster.Start().WriteAsync("without a store");
@@ -292,7 +291,6 @@ public sealed class LogArchiveTests
 
     [Theory]
     [InlineData("url = none", "does not archive the log")]
-    [InlineData("archive-log = off", "does not archive the log")]
     [InlineData("url = $other", "the same store")]
     [InlineData("encryption-key = \"\"", "not encrypted")]
     [InlineData($"encryption-key = [\"{ObjectCodecTests.NewKey}\"]", "encrypted with the key of ID")]
@@ -334,6 +332,7 @@ public sealed class LogArchiveTests
 
         File.Delete(lost);
 
+        await cluster.CheckAsync();
         await WaitAsync(() => Task.FromResult(cluster.Objects("base").Length == 2));
         Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
     }
@@ -535,17 +534,9 @@ public sealed class LogArchiveTests
         await cluster.WaitUntilArchivedAsync();
         string[] early = [.. cluster.Objects("base").Union(cluster.Objects("log")).Except(foreign)];
 
-        // The objects of a forced recovery, which would have abandoned this server.
-        string[] recovered = [.. early.Select(static path => Regex.Replace(path, "(?<=-[0-9a-f]{32})-0-", "-1-"))];
-        foreach (var (original, copy) in early.Zip(recovered))
-        {
-            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
-            File.Copy(original, copy);
-        }
-
         await WaitAsync(() => Task.FromResult(!early.Any(File.Exists)));
 
-        Assert.All(foreign.Concat(recovered), static path => Assert.True(File.Exists(path)));
+        Assert.All(foreign, static path => Assert.True(File.Exists(path)));
         Assert.Equal(["a"], await cluster.ReplayAsync(new ArchiveTarget { Time = DateTimeOffset.UtcNow.AddSeconds(-1) }));
         var own = (await cluster.Runtime.Archive.ListPeriodsAsync())[^1];
         Assert.True(own.FirstIndex > first && own.From <= DateTimeOffset.UtcNow.AddSeconds(-2));
@@ -609,9 +600,8 @@ public sealed class LogArchiveTests
     }
 
     [Theory]
-    [InlineData("backup.archive-log = off", "raft.backup.archive-log is off")]
     [InlineData("backup.url = none", "raft.backup.url is not set")]
-    [InlineData("snapshots.restore-on-start = off", "persists itself")]
+    [InlineData("backup.except-groups = diary", "raft.backup.except-groups")]
     public async Task Group_that_is_not_archived_never_waits_and_says_why(string setting, string reason)
     {
         await using var cluster = new ArchivingCluster();

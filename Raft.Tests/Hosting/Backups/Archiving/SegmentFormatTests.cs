@@ -19,9 +19,9 @@ public sealed class SegmentFormatTests
 
         await SegmentFormat.WriteAsync(stream, "key", written, default);
         stream.Position = 0;
-        var (key, read) = await SegmentFormat.ReadAsync(stream, default);
+        var read = await SegmentFormat.ReadAsync(stream, "key", default);
 
-        Assert.Equal(("key", written.PreviousTerm), (key, read.PreviousTerm));
+        Assert.Equal(written.Previous, read.Previous);
         Assert.Equal<SkippedEntry>(written.Skips, read.Skips);
         Assert.Equal(written.Entries.Select(Describe), read.Entries.Select(Describe));
         Assert.InRange(stream.LargestWrite, 1, LargeObjectBytes);
@@ -47,24 +47,28 @@ public sealed class SegmentFormatTests
         }
 
         static Task RequireRefusalAsync(byte[][] blocks) => Assert.ThrowsAsync<InvalidDataException>(
-            () => SegmentFormat.ReadAsync(new MemoryStream([.. blocks.SelectMany(static block => block)]), default));
+            () => SegmentFormat.ReadAsync(new MemoryStream([.. blocks.SelectMany(static block => block)]), "key", default));
     }
 
     private static ArchiveSegment Generate(int count, int maxEntryBytes)
     {
         var random = new Random(count);
-        return new ArchiveSegment(2, [.. Enumerable.Range(100, count).Select(CreateEntry)], [new SkippedEntry(90, 80, 2)]);
+        var previous = new LogPosition(99, 2, 5);
+        return new ArchiveSegment(previous, [.. Enumerable.Range(100, count).Select(CreateEntry)], [new SkippedEntry(90, 80, 2)]);
 
         LogEntry CreateEntry(int index)
         {
             var bytes = new byte[random.Next(maxEntryBytes)];
             random.NextBytes(bytes);
-            return new LogEntry(index, 3, EntryKind.Command, default, bytes, random.Next());
+            return new LogEntry(index, 3, EntryKind.Command, default, bytes, random.Next())
+            {
+                ClockOffset = index % 3 == 0 ? null : random.Next(-5, 5),
+            };
         }
     }
 
     private static string Describe(LogEntry entry) =>
-        $"{entry.Index} {entry.Term} {entry.Timestamp} {Convert.ToBase64String(entry.Extensions.Span)}";
+        $"{entry.Index} {entry.Term} {entry.Timestamp} {entry.ClockOffset} {Convert.ToBase64String(entry.Extensions.Span)}";
 
     private sealed class MeasuringStream : MemoryStream
     {
