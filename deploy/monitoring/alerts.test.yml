@@ -101,6 +101,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="RaftArchiveBehind", group="behind"}', value: 1 }
 
+  - name: One server's archive stays unhealthy, and another's only after its start.
+    interval: 1m
+    input_series:
+      - { series: 'raft_archive_healthy{server="n1"}', values: '0x20' }
+      - { series: 'raft_archive_healthy{server="n2"}', values: '0 1x19' }
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, server) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="RaftArchiveUnhealthy", server="n1"}', value: 1 }
+
   - name: One state machine is blocked, one is busy, and one is idle.
     interval: 30s
     input_series:

@@ -176,3 +176,12 @@ groups:
         annotations:
           summary: The loss of all servers would cost group {{ $labels.group }} {{ $value | humanizeDuration }} of writes.
           description: The log archive is behind. 'raftctl status' gives the store's error (docs/operations/backup.md).
+
+      # An open timeline of another history, a follower's wrong key and an overdue base do not raise the lag.
+      - alert: RaftArchiveUnhealthy
+        expr: raft_archive_healthy == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Server {{ $labels.server }} may be unable to restore the latest writes of group {{ $labels.group }}.
+          description: Its health check 'archive' gives the reason (docs/operations/backup.md, Health).

@@ -155,13 +155,13 @@ internal sealed class ArchiveCommands(ServerOptions options)
     {
         var timeline = CommandHelpers.NonEmpty<string?>("--timeline", "The timeline, from 'archive list' or the health check");
         timeline.Required = true;
-        var close = new CliCommand("close", "Keep a restore from choosing another timeline than this cluster's") { _groups, timeline };
+        var close = new CliCommand("close", "Keep a restore from choosing an unwanted timeline") { _groups, timeline };
         return close.WithAction(parsed => PrintAsync(
             parsed, HttpMethod.Post, $"/archive/close{QueryOf(parsed, ("timeline", parsed.GetValue(timeline)))}",
             static response => [$"{response["closed"]}: closed. Its objects are kept, and it is open again if it grows"]));
     }
 
-    private CliCommand Base() => new CliCommand("base", "Write a base now, which is also an ordinary backup") { _groups }.WithAction(
+    private CliCommand Base() => new CliCommand("base", "Write a base now, which is an ordinary backup") { _groups }.WithAction(
         parsed => PrintAsync(parsed, HttpMethod.Post, $"/archive/base{QueryOf(parsed)}", static response =>
             response["bases"]!.AsArray().Select(static location => $"{location}: written and read back")));
 

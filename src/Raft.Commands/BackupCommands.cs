@@ -183,6 +183,11 @@ internal static class BackupCommands
             yield return group.Timeline is null ? reached : $"replayed {reached} in timeline {group.Timeline}";
         }
 
+        if (group.OtherTimelines is { } others)
+        {
+            yield return $"not from {others}";
+        }
+
         if (group.IsForeign)
         {
             yield return $"from another cluster or group (identity {group.Identity})";

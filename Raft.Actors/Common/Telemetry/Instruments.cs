@@ -217,6 +217,12 @@ internal static class Instruments
         "raft.archive.lag", "s", "How far the log archive is behind, which is what the loss of all servers would cost.",
         static server => server.DescribeArchive?.Invoke().Lag?.TotalSeconds);
 
+    public static ObservableGauge<int> ArchiveHealthy { get; } = Gauge<int>(
+        "raft.archive.healthy", null, "1 if the server's health check of the log archive passes, otherwise 0.",
+        static server => server.DescribeArchive?.Invoke() is { NotArchived: null } archive
+            ? Convert.ToInt32(archive.Problem is null)
+            : null);
+
     public static ObservableGauge<double> ArchivePeriod { get; } = Gauge<double>(
         "raft.archive.period", "s", "The length of the newest period that the log archive can restore without a gap.",
         static server => server.DescribeArchive?.Invoke() is { Lag: not null } archive

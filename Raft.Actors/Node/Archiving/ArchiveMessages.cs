@@ -35,7 +35,7 @@ internal sealed record AppliedEntries(GroupIdentity Group, long Term, long LastA
     /// <summary>The leader's current <see cref="LogEntry.ClockOffset"/>; null on other servers.</summary>
     public long? ClockOffset { get; init; }
 
-    /// <summary>Identifies the code that runs the logged commands; 0 for a typed state machine, whose log has only rows.</summary>
+    /// <summary>Identifies the code that runs the commands; 0 for a typed state machine, whose log has only rows.</summary>
     public uint Build { get; init; }
 
     /// <summary>The number of <see cref="WakeArchiver"/> requests that the node has received.</summary>

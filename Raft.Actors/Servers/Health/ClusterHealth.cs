@@ -56,8 +56,9 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     private string? ArchiveMismatch => (
         from one in Groups
         from member in one.Members
-        where member.Status?.Archive?.DiffersFromLeader == true
-        select $"But in {one.Name}, {member.Server.Id} reports that {member.Status!.Archive!.Problem}.").FirstOrDefault();
+        let problem = FindArchiveMismatch(one.Leader?.Archive, member.Status?.Archive)
+        where problem is not null
+        select $"But in {one.Name}, {member.Server.Id} reports that {problem}.").FirstOrDefault();
 
     /// <summary>A sentence about each task that runs on the leaders' data.</summary>
     private IEnumerable<string> Backfills => Groups.SelectMany(static group => group.Leader?.DataProgress ?? [])
@@ -133,6 +134,16 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             1 => $"1 more server may fail{limit}",
             var several => $"{several} more servers may fail{limit}",
         };
+    }
+
+    private static string? FindArchiveMismatch(ArchiveStatus? leaders, ArchiveStatus? members)
+    {
+        if (leaders is { NotArchived: null } && members is { NotArchived: { } reason })
+        {
+            return $"it would not continue the log archive: {reason}";
+        }
+
+        return members is { DiffersFromLeader: true } ? members.Problem : null;
     }
 
     // A survivor that is the newest in one group may lack acknowledged writes of another.

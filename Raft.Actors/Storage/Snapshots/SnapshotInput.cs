@@ -207,7 +207,8 @@ internal sealed class ReceivedSnapshotInput(
 
     public override StoredSnapshot Describe()
     {
-        var stored = Packer.Describe(content.Index, content.Term, content.Configuration, content.ConfigurationIndex, content.Timestamp);
+        var stored = Packer.Describe(
+            content.Index, content.Term, content.Configuration, content.ConfigurationIndex, content.Timestamp);
         return stored.Content.Checksum == content.Checksum
             ? stored
             : throw new MalformedMessageException(

@@ -45,6 +45,9 @@ public sealed record BackupGroup(string Name, BackupPart Part)
     /// <summary>The timeline of the log archive from which the state was exported; null for any other backup.</summary>
     public string? Timeline { get; init; }
 
+    /// <summary>Describes the archive's other timelines at the time of that export, for a person; null if it had none.</summary>
+    public string? OtherTimelines { get; init; }
+
     /// <summary>Whether the state was replayed for a group that waited for it, and must not replace one that serves.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

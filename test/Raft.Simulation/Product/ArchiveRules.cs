@@ -102,7 +102,7 @@ internal sealed class ArchiveRules(Service service, ArchiveSettings settings)
         .Select(static one => StoredObject.TryParse(one.Key)!)
         .Any(one => one.Timeline == timeline && (one.IsBase || one.First <= index));
 
-    /// <summary>Returns whether a majority of a group's clocks has always been right, so that a time means the true time.</summary>
+    /// <summary>Returns whether a majority of a group's clocks has always been right.</summary>
     public bool KnowsTrueTime(GroupIdentity group) => !_withWrongMajority.Contains(group);
 
     /// <summary>Judges the index that a replay has chosen for a time.</summary>
@@ -116,7 +116,7 @@ internal sealed class ArchiveRules(Service service, ArchiveSettings settings)
             if (error > ClockTolerance)
             {
                 var target = ArchiveNames.Format(SimulatedScheduler.Epoch + time);
-                Cluster.Report($"a replay has missed its time; {service.Name} at {target} is {chosen}, but {entry} is {appended}");
+                Cluster.Report($"a replay has missed its time; {target} is {chosen}, but {entry} is {appended}");
                 return;
             }
         }

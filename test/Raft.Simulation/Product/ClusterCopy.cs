@@ -51,7 +51,8 @@ internal sealed class ClusterCopy
 
     private static async Task RunAsync(StepRun run, bool stopsOriginal)
     {
-        var picked = RecoveryActions.PickService(run, static one => one is LedgerService { IsDurable: false, Archiving: not null });
+        var picked = RecoveryActions.PickService(
+            run, static one => one is LedgerService { IsDurable: false, Archiving: not null });
         if (picked is not LedgerService service || service.Group.Voters is not [var first, ..] voters
             || !voters.TrueForAll(RecoveryActions.CanSurvive) || service.Divergences.Count > 0)
         {

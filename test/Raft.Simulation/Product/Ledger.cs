@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

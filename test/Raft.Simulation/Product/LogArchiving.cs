@@ -73,7 +73,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
     }
 
-    /// <summary>Waits until the operator is not closing a timeline, who would know better than to do that in a disaster.</summary>
+    /// <summary>Waits until the operator is not closing a timeline, which nobody would do during a disaster.</summary>
     public Task AwaitOperatorAsync() => Cluster.UntilAsync(() => !_isClosing);
 
     public RaftEnvironment Connect(SimulatedServer server, RaftEnvironment environment)
@@ -246,7 +246,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         bool IsWaiting() => service.Group.Leader?.Node?.Configuration.IsAwaitingRestore == true;
     }
 
-    /// <summary>Closes each timeline that the leader's health check names, as an operator does who knows the running group.</summary>
+    /// <summary>Closes each timeline that the leader's health check names, as an operator would.</summary>
     private async Task CloseRivalsAsync()
     {
         while (true)
@@ -255,7 +255,8 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             var problem = service.Group.Leader is { } leader ? _processes[leader.Id].Archiver?.Describe().Problem : null;
             if (problem?.Split("--timeline ") is [_, var named] && !service.IsRewinding)
             {
-                var client = new ArchiveClient([service.Backup], [ReaderOn(Connect())], static _ => string.Empty);
+                var reader = ReaderOn(Connect());
+                var client = new ArchiveClient([reader.Group.Backup], [reader], static _ => string.Empty);
                 _isClosing = true;
                 if (await Cluster.TryAsync(client.CloseTimelineAsync(service.Name, named.TrimEnd('\''))))
                 {
@@ -374,7 +375,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
 
         string[] ofBucket = ["simulated failure"];
-        string[] ofRetention = ["no longer", "does not cover", "no base in a timeline"];
+        string[] ofRetention = ["no longer", "it does not exist", "does not cover", "no base in a timeline"];
         string[] ofLoss =
         [
             "no base of it", "no base in a timeline", "can restore only up to", "several open timelines", "timelines are closed",

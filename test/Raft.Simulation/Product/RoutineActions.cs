@@ -173,7 +173,8 @@ internal static class RoutineActions
         {
             await service.Cluster.DelayAsync(TimeSpan.FromSeconds(1));
             if (service.Group.Leader?.Node is { StoppedAt: > 0 } leader && leader.Log.TermAt(leader.StoppedAt) is { } term
-                && await service.Cluster.TryAsync(service.Admin.RequestAsync<EntrySkipped>(new SkipEntry(leader.StoppedAt, term))))
+                && await service.Cluster.TryAsync(
+                    service.Admin.RequestAsync<EntrySkipped>(new SkipEntry(leader.StoppedAt, term))))
             {
                 service.Cluster.Coverage.Count("skipped", service.Name);
             }

@@ -41,7 +41,8 @@ internal sealed class GeneratedTimeline : IDisposable
         }
     }
 
-    public Task<ArchivedTimeline> ListAsync(params TimeSearch[] searches) => ArchivedTimeline.ListAsync(Folder, searches, default);
+    public Task<ArchivedTimeline> ListAsync(params TimeSearch[] searches) =>
+        ArchivedTimeline.ListAsync(Folder, searches, default);
 
     public void Dispose()
     {

@@ -170,7 +170,7 @@ public sealed class TimelineSurveyTests
         using var generated = new GeneratedTimeline();
         await generated.WriteBaseAsync(EntryAt(1));
 
-        await generated.Folder.CloseAsync(default);
+        await (await generated.Folder.FindEndAsync(default))!.CloseAsync(default);
 
         Assert.False((await generated.Folder.FindEndAsync(default))!.IsOpen);
         await generated.WriteLogAsync(2, 2, EntryAt);

@@ -145,7 +145,7 @@ public sealed class TimelineTests
         Assert.Equal(["a"], await cluster.ReplayAsync(ArchiveTarget.Latest));
     }
 
-    /// <summary>Writes "shared" and "lost", rolls the second back, and writes "after". Returns the timeline with "lost".</summary>
+    /// <summary>Writes "shared" and "lost", rolls the second back, and writes "after". Returns the first timeline.</summary>
     private static async Task<string> RollBackAsync(ArchivingCluster cluster)
     {
         await cluster.WriteAsync("shared");

@@ -41,7 +41,7 @@ public sealed class ArchiveClient
     /// <summary>Lists what the archive can restore, including the periods of this cluster's predecessors.</summary>
     /// <param name="groups">The names of the groups; null or empty for all that are archived.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
-    /// <returns>The periods of each group and timeline, oldest first. No object is read, so a damaged one is not noticed.</returns>
+    /// <returns>The periods of each group and timeline, oldest first. No object is read, so damage is not noticed.</returns>
     /// <exception cref="BackupException">A group is unknown or not archived, or the store has failed.</exception>
     public async Task<IReadOnlyList<ArchivePeriod>> ListPeriodsAsync(
         IReadOnlyList<string>? groups = null, CancellationToken cancellationToken = default)
@@ -157,7 +157,7 @@ public sealed class ArchiveClient
                 leader.Configuration.IsAwaitingRestore || (leader.Archive?.Timeline ?? timeline) != timeline,
                 $"timeline {timeline} is the running group's own, or its leader has not found its own yet; see 'raftctl status'");
             var ends = await reader.Group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false);
-            await TimelineChoice.ToRead(ends, timeline).Folder.CloseAsync(cancellationToken).ConfigureAwait(false);
+            await TimelineChoice.ToRead(ends, timeline).CloseAsync(cancellationToken).ConfigureAwait(false);
             return await WakeAsync(reader.Group, new WakeArchiver(), cancellationToken).ConfigureAwait(false);
         });
     }
@@ -165,8 +165,8 @@ public sealed class ArchiveClient
     /// <summary>Lets the leaders write a base now, and waits until they have read it back.</summary>
     /// <param name="groups">The names of the groups; null or empty for all that are archived.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the bases.</param>
-    /// <returns>The path or URL of each base, which is an ordinary backup with every write acknowledged before the call.</returns>
-    /// <exception cref="BackupException">A group is unknown, not archived or without a leader, or its base has failed.</exception>
+    /// <returns>The path or URL of each base, an ordinary backup with every write acknowledged before the call.</returns>
+    /// <exception cref="BackupException">A group is unknown, not archived or leaderless, or its base has failed.</exception>
     public async Task<IReadOnlyList<string>> WriteBasesAsync(
         IReadOnlyList<string>? groups = null, CancellationToken cancellationToken = default)
     {

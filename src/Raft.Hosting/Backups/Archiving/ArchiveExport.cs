@@ -52,7 +52,12 @@ internal sealed class ArchiveExport(
             var exported = reader.Group.HasLog
                 ? await ReplayAsync(reader, point, share).ConfigureAwait(false)
                 : await CopyBaseAsync(point, share.Done + 1).ConfigureAwait(false);
-            return exported with { IsForWaitingGroup = Waiting.Contains(reader), Timeline = point.Timeline.Folder.Timeline.Name };
+            return exported with
+            {
+                IsForWaitingGroup = Waiting.Contains(reader),
+                Timeline = point.Timeline.Folder.Timeline.Name,
+                OtherTimelines = point.Timeline.Others.Count == 0 ? null : string.Join("; ", point.Timeline.Others),
+            };
         }
         catch (Exception failure) when (failure is InvalidDataException or ReplayException or MalformedMessageException)
         {

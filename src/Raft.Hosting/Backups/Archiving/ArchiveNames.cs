@@ -27,7 +27,7 @@ internal sealed record Timeline(string Name, GroupIdentity Group, long Recoverie
             : new(name, default, 0);
 }
 
-/// <summary>Identifies a log entry. Its timestamp is in milliseconds since the Unix epoch, but need not be the real time.</summary>
+/// <summary>Identifies a log entry. Its timestamp is in Unix milliseconds, but need not be the real time.</summary>
 internal readonly record struct LogPosition(long Index, long Term, long Timestamp)
 {
     public static LogPosition Of(LogEntry entry) => new(entry.Index, entry.Term, entry.Timestamp);

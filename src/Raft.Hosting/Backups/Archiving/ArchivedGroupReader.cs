@@ -107,6 +107,14 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             RequireAcknowledged(end, status, barrier);
         }
 
+        // Just after a forced recovery or a rollback, the only open timeline is the abandoned one.
+        if (target.Timeline is null && IsServing(configuration) && status?.Timeline is null)
+        {
+            throw new BackupException(
+                "the running group does not know its timeline yet; see 'raftctl status'. To choose one, add --group "
+                + $"{group.Name} and --timeline: {string.Join("; ", ends)}");
+        }
+
         var timeline = await ArchivedTimeline.ListAsync(end.Folder, searches, cancellationToken).ConfigureAwait(false);
         timeline.Others = ends.FindAll(other => other != end);
         return timeline;
@@ -147,7 +155,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             {
                 if (plan.MayIncludeSkipped(stored.Last.Index))
                 {
-                    throw new InvalidDataException($"the base at {stored.Moment} may include a command that the group has skipped");
+                    throw new InvalidDataException($"the base at {stored.Moment} may include a command that was skipped");
                 }
 
                 var header = await replay.LoadAsync(point.Timeline.Folder, stored, onStateBlock).ConfigureAwait(false);
@@ -221,7 +229,8 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     private async Task<ArchiveStatus?> FlushAsync(long index, CancellationToken cancellationToken)
     {
         var startedAt = group.Time.GetTimestamp();
-        var status = await TryRequestAsync<RaftStatus>(new WakeArchiver(), ResponseTimeout, cancellationToken).ConfigureAwait(false);
+        var status = await TryRequestAsync<RaftStatus>(new WakeArchiver(), ResponseTimeout, cancellationToken)
+            .ConfigureAwait(false);
         var archive = status?.Archive;
         while (group.Time.GetElapsedTime(startedAt) < FlushTimeout)
         {

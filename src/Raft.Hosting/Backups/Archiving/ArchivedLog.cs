@@ -57,7 +57,10 @@ internal sealed class ArchivedLog(
         await foreach (var segment in ReadSegmentsAsync(cancellationToken).ConfigureAwait(false))
         {
             var overlap = (int)(previous.Index + 1 - segment.Entries[0].Index);
-            if (previous != (overlap == 0 ? segment.Previous : LogPosition.Of(segment.Entries[overlap - 1])))
+            var expected = overlap == 0 ? segment.Previous : LogPosition.Of(segment.Entries[overlap - 1]);
+
+            // The first segment of a period does not know the entry before it, which may be its base's.
+            if (expected == default ? previous.Contradicts(LogPosition.Of(segment.Entries[0])) : previous != expected)
             {
                 throw new InvalidDataException(
                     $"two objects of timeline {folder.Timeline.Name} disagree about entry {previous.Index}, so two copies of the "

@@ -27,7 +27,7 @@ internal sealed class ArchivedTimeline
     /// <summary>The periods, oldest first.</summary>
     public ImmutableArray<Period> Periods { get; }
 
-    /// <summary>The other timelines, which an error names.</summary>
+    /// <summary>The other timelines, which errors and previews name.</summary>
     public IReadOnlyList<TimelineEnd> Others { get; set; } = [];
 
     private string Name => Folder.Timeline.Name;
@@ -44,7 +44,8 @@ internal sealed class ArchivedTimeline
         async Task<TimelineSurvey> SurveyAsync(long before, TimeSearch[] receivers)
         {
             var survey = new TimelineSurvey(contents.Bases.RemoveAll(one => one.Last.Index >= before));
-            var segments = folder.ListSegmentsAsync(contents, contents.Bases.FirstOrDefault()?.Last ?? default, cancellationToken);
+            var start = contents.Bases.FirstOrDefault()?.Last ?? default;
+            var segments = folder.ListSegmentsAsync(contents, start, cancellationToken);
             await foreach (var segment in segments.Where(one => one.Last.Index < before).ConfigureAwait(false))
             {
                 survey.Add(segment);
@@ -133,7 +134,9 @@ internal sealed class ArchivedTimeline
     private ImmutableArray<Period> RequirePeriods()
     {
         var cause = _contents.HasEarlierFormat ? "only a base in the format of an earlier release" : "no base";
-        return Periods.IsEmpty ? throw new BackupException($"the archive has {cause} in a timeline '{Name}'{ListOthers()}") : Periods;
+        return Periods.IsEmpty
+            ? throw new BackupException($"the archive has {cause} in a timeline '{Name}'{ListOthers()}")
+            : Periods;
     }
 
     private string? ListOthers() =>

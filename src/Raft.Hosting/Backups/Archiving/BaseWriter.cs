@@ -70,9 +70,10 @@ internal sealed class BaseWriter(ArchivedGroup group, TimelineFolder folder, App
             (long)group.Settings.Retention.TotalMilliseconds, log.Build);
         var header = new BaseHeader(folder.KeyOf(stored), export.StateMachine);
         var id = group.Client.Environment.NewGuid();
-        await folder.WriteAsync(stored, output => BaseFormat.WriteAsync(output, id, header, image, DescribeAsync, stopping), stopping)
-            .ConfigureAwait(false);
+        await folder.WriteAsync(stored, WriteContentAsync, stopping).ConfigureAwait(false);
         return stored;
+
+        Task WriteContentAsync(Stream output) => BaseFormat.WriteAsync(output, id, header, image, DescribeAsync, stopping);
 
         async Task<BackupGroup> DescribeAsync(BlockDigest state)
         {

@@ -27,7 +27,8 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
             .ConfigureAwait(false);
         var first = await searches[0].FindFirstBeyondAsync(timeline.Folder, cancellationToken).ConfigureAwait(false);
         var last = await searches[1].FindLastReachedAsync(timeline.Folder, cancellationToken).ConfigureAwait(false);
-        var periods = timeline.Periods.RemoveAll(period => !(period.Last.Index >= first?.Index && period.First.Index <= last?.Index));
+        var periods = timeline.Periods
+            .RemoveAll(period => !(period.Last.Index >= first?.Index && period.First.Index <= last?.Index));
         if (periods.IsEmpty)
         {
             throw timeline.NotCovered(time);
@@ -46,7 +47,8 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
             && (entry.RealTime is null || (Moment.Of(entry).Time - time).Duration() <= within);
     }
 
-    private async Task ListAsync(RestorePoint point, long first, Func<LogEntry, bool> isListed, CancellationToken cancellationToken)
+    private async Task ListAsync(
+        RestorePoint point, long first, Func<LogEntry, bool> isListed, CancellationToken cancellationToken)
     {
         var (replay, _, log, plan) =
             await reader.LoadAsync(point, first - 1, _text.ObserveBlock, cancellationToken).ConfigureAwait(false);

@@ -10,6 +10,7 @@ internal sealed class FollowerCheck(ArchivedGroup group)
     private const string ProbeName = "probe";
 
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
 
     private volatile Attempt? _running;
@@ -19,7 +20,7 @@ internal sealed class FollowerCheck(ArchivedGroup group)
     public bool HasRun => _last is not null;
 
     /// <summary>Why the last check has failed, or that the current one hangs; null otherwise.</summary>
-    public string? Problem => _running is { } running && group.Time.GetElapsedTime(running.StartedAt) > ServerLog.RequestTimeout * 3
+    public string? Problem => _running is { } running && group.Time.GetElapsedTime(running.StartedAt) > Timeout
         ? $"{group.Store.Location} does not respond to this follower"
         : _last?.Problem;
 

@@ -31,8 +31,10 @@ internal sealed class LogArchiver
     private volatile bool _isFollowing;
     private volatile bool _isLagKnown;
 
-    // The timelines for which the group has waited. Once it serves, an operator has decided about them.
-    private (List<TimelineEnd> Timelines, long ListedAt)? _predecessors;
+    // The timelines for which the group has waited, with their ends when they were first listed. Once it serves, an operator has
+    // decided about them. One that has grown since stays open, because the restore may have missed those writes.
+    private List<TimelineEnd> _predecessors = [];
+    private long _predecessorsListedAt;
 
     /// <param name="group">The group.</param>
     /// <param name="server">This process's server of the group.</param>
@@ -193,7 +195,8 @@ internal sealed class LogArchiver
             await leading.Maintenance.StopAsync().ConfigureAwait(false);
             if (isLeading)
             {
-                Lead(leading.Maintenance.Coverage.IsForeign ? BeginTimeline(log, isFirst: false) : SkipGap(leading.Writer, log), log);
+                var isForeign = leading.Maintenance.Coverage.IsForeign;
+                Lead(isForeign ? BeginTimeline(log, isFirst: false) : SkipGap(leading.Writer, log), log);
                 return TimeSpan.Zero;
             }
         }
@@ -230,7 +233,7 @@ internal sealed class LogArchiver
                 _mismatch = null;
                 _observed = new Observation(status, askedAt);
                 _isLagKnown = status.Problem is null || _isLagKnown;
-                _predecessors = status.Timeline is null ? _predecessors : null;
+                _predecessors = status.Timeline is null ? _predecessors : [];
                 _followerCheck.StartIfDue(log.Term, status, stopping);
             }
             else if (response is RaftStatus { Role: RaftRole.Leader } other)
@@ -254,13 +257,14 @@ internal sealed class LogArchiver
         string problem;
         try
         {
-            if (_predecessors is not { Timelines: [_, ..] } known || Time.GetElapsedTime(known.ListedAt) >= PredecessorPollInterval)
+            if (_predecessors.Count == 0 || Time.GetElapsedTime(_predecessorsListedAt) >= PredecessorPollInterval)
             {
                 var others = await _group.ListEndsAsync(timeline => timeline.Group != log.Group, stopping).ConfigureAwait(false);
-                _predecessors = (others, Time.GetTimestamp());
+                _predecessors = others.ConvertAll(end => _predecessors.Find(known => known.Timeline == end.Timeline) ?? end);
+                _predecessorsListedAt = Time.GetTimestamp();
             }
 
-            if (_predecessors.Value.Timelines.Count == 0)
+            if (_predecessors.Count == 0)
             {
                 await _group.Backup.OpenAsync(log.Group, ServerLog.RequestTimeout, stopping).ConfigureAwait(false);
                 return TimeSpan.Zero;
@@ -287,12 +291,12 @@ internal sealed class LogArchiver
     /// <summary>Continues a timeline if there is one to continue, or else begins one.</summary>
     private async Task TakeOverAsync(AppliedEntries log, CancellationToken stopping)
     {
-        foreach (var predecessor in _predecessors?.Timelines ?? [])
+        foreach (var predecessor in _predecessors)
         {
-            await predecessor.Folder.CloseAsync(stopping).ConfigureAwait(false);
+            await predecessor.CloseAsync(stopping).ConfigureAwait(false);
         }
 
-        _predecessors = null;
+        _predecessors = [];
         var (writer, isFirst) = await FindContinuableAsync(log, stopping).ConfigureAwait(false);
 
         // Checking the whole timeline takes a while, and the previous leader has found it whole.
@@ -302,7 +306,7 @@ internal sealed class LogArchiver
         Lead(writer ?? BeginTimeline(log, isFirst), log, wasWhole ? inherited with { Rivals = [] } : null);
     }
 
-    /// <summary>Returns a writer for the timeline that continues this log, if any, and whether its history has no timeline.</summary>
+    /// <summary>Returns a writer for the timeline that this log continues, if any, and whether its history has none.</summary>
     private async Task<(SegmentWriter? Writer, bool IsFirst)> FindContinuableAsync(AppliedEntries log, CancellationToken stopping)
     {
         // After a forced recovery, the abandoned servers may still be running, and writing to their timeline.

@@ -6,7 +6,7 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Backups.Archiving;
 
 /// <summary>The content of a <see cref="StoredSegment"/>.</summary>
-/// <param name="Previous">The entry before the first, which links the segment to its predecessor; the default after a gap.</param>
+/// <param name="Previous">The entry before the first, which links it to its predecessor; the default after a gap.</param>
 /// <param name="Entries">At least one entry.</param>
 /// <param name="Skips">The skips that were committed when it was written. A skip follows its target, perhaps by hours.</param>
 internal sealed record ArchiveSegment(LogPosition Previous, ImmutableArray<LogEntry> Entries, ImmutableArray<SkippedEntry> Skips)

@@ -13,13 +13,15 @@ internal sealed class ServerLog(IActorRef server, Func<long?> lastArchived)
     // The archive's last entry stays in the log too, because the next leader compares the two.
     private ReadAppliedEntries NewRequest() => new(lastArchived() - 1);
 
-    /// <summary>Returns the entries after an index, if one is given; null if the server is down, which readiness reports.</summary>
+    /// <summary>Returns the entries after an index, if one is given; null if the server is down.</summary>
     public async Task<AppliedEntries?> TryReadAsync(long? after, int maxBytes, CancellationToken stopping) =>
-        await AskAsync(NewRequest() with { After = after, MaxBytes = maxBytes }, stopping).ConfigureAwait(false) as AppliedEntries;
+        await AskAsync(NewRequest() with { After = after, MaxBytes = maxBytes }, stopping).ConfigureAwait(false)
+            as AppliedEntries;
 
     /// <exception cref="IOException">The server is down.</exception>
     public async Task<AppliedEntries> ReadAsync(long? after, int maxBytes, CancellationToken stopping) =>
-        await TryReadAsync(after, maxBytes, stopping).ConfigureAwait(false) ?? throw new IOException("the server does not respond");
+        await TryReadAsync(after, maxBytes, stopping).ConfigureAwait(false)
+        ?? throw new IOException("the server does not respond");
 
     /// <summary>Returns a task that completes when the server has work that should not wait for the interval.</summary>
     public Task WhenWoken(ClientEnvironment environment)

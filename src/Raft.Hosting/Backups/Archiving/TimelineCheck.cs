@@ -4,7 +4,8 @@ namespace Raft.Backups.Archiving;
 
 /// <summary>The exception that ends a leader's use of a timeline.</summary>
 /// <param name="isForeign">Whether the timeline has another history. Otherwise the leadership has ended.</param>
-internal sealed class TimelineLostException(bool isForeign) : Exception("the leadership has ended, or another cluster writes here")
+internal sealed class TimelineLostException(bool isForeign)
+    : Exception("the leadership has ended, or another cluster writes here")
 {
     public bool IsForeign => isForeign;
 }
@@ -115,8 +116,8 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
     public void Forget(string reason)
     {
         group.Log.Warning(
-            "The log archive of {Group} cannot restore its latest writes until it has a new base: {Reason}. Check what deletes or "
-            + "changes objects in {Store}",
+            "The log archive of {Group} cannot restore its latest writes until it has a new base: {Reason}. Check what deletes "
+            + "or changes objects in {Store}",
             group.Name, reason, group.Store.Location);
         Base = null;
     }

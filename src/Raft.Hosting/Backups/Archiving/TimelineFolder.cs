@@ -18,7 +18,14 @@ internal sealed record TimelineContents(
 /// <param name="IsOpen">Whether it may be the history that a restore wants: nobody has closed it at that entry.</param>
 internal sealed record TimelineEnd(TimelineFolder Folder, LogPosition Last, Moment End, bool IsOpen)
 {
+    public const string ClosedExtension = ".closed";
+
     public Timeline Timeline => Folder.Timeline;
+
+    /// <summary>Closes the timeline at this end. It is open again if it has grown beyond it, now or later.</summary>
+    public Task CloseAsync(CancellationToken cancellationToken) => IsOpen
+        ? Folder.MarkAsync(ArchiveNames.Join(ClosedExtension, Last.Index, Last.Term, Last.Timestamp), cancellationToken)
+        : Task.CompletedTask;
 
     public override string ToString() => $"{Timeline.Name} ({(IsOpen ? "open" : "closed")}, up to {End})";
 }
@@ -33,18 +40,18 @@ internal sealed record TimelineEnd(TimelineFolder Folder, LogPosition Last, Mome
 internal sealed class TimelineFolder(IObjectStore store, string group, Timeline timeline)
 {
     private const string Root = "archive";
-    private const string ClosedExtension = ".closed";
 
     public Timeline Timeline => timeline;
 
     private string Key => $"{Root}/{group}/{timeline.Name}";
 
-    /// <summary>Lists the timelines of all groups that have had this name. Some stores also list a folder that is empty.</summary>
+    /// <summary>Lists the timelines of all groups that have had this name. Some stores also list empty folders.</summary>
     public static async Task<ImmutableArray<TimelineFolder>> ListAsync(
         IObjectStore store, string group, CancellationToken cancellationToken)
     {
         var listed = await store.ListAsync($"{Root}/{group}", cancellationToken).ConfigureAwait(false);
-        return [.. listed.Where(static one => one.IsFolder).Select(one => new TimelineFolder(store, group, Timeline.Parse(one.Name)))];
+        var folders = listed.Where(static one => one.IsFolder);
+        return [.. folders.Select(folder => new TimelineFolder(store, group, Timeline.Parse(folder.Name)))];
     }
 
     public string KeyOf(StoredBase stored) => $"{Key}/{stored.Name}";
@@ -57,7 +64,7 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
                     where stored is not null
                     select stored with { Bytes = one.Bytes };
         var closedAt = from one in listed
-                       let numbers = ArchiveNames.Split(one.Name, ClosedExtension)
+                       let numbers = ArchiveNames.Split(one.Name, TimelineEnd.ClosedExtension)
                        where numbers.Length == 3
                        select new LogPosition(numbers[0], numbers[1], numbers[2]);
         var folders = listed.Where(static one => one.IsFolder).Select(static one => one.Name).ToList();
@@ -99,16 +106,6 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
 
         var (last, end) = ends.DefaultIfEmpty().MaxBy(static one => one.Last.Index);
         return new TimelineEnd(this, last, end, IsOpen: !contents.ClosedAt.Contains(last));
-    }
-
-    /// <summary>Closes the timeline at its present end. It is open again if it grows.</summary>
-    public async Task CloseAsync(CancellationToken cancellationToken)
-    {
-        if (await FindEndAsync(cancellationToken).ConfigureAwait(false) is { IsOpen: true, Last: var last })
-        {
-            await MarkAsync(ArchiveNames.Join(ClosedExtension, last.Index, last.Term, last.Timestamp), cancellationToken)
-                .ConfigureAwait(false);
-        }
     }
 
     /// <summary>Writes an object that has only a name.</summary>

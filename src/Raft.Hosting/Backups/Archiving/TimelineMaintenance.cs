@@ -26,7 +26,7 @@ internal sealed record TimelineCoverage(StoredBase? Base, long From)
 /// <param name="folder">The timeline.</param>
 /// <param name="server">The log of this server.</param>
 /// <param name="term">The term that it leads.</param>
-/// <param name="getProgress">Returns the last index that the segments must reach, and the log as the archiver last saw it.</param>
+/// <param name="getProgress">Returns the last index that the segments must reach, and the log as last seen.</param>
 internal sealed class TimelineMaintenance(
     ArchivedGroup group, TimelineFolder folder, ServerLog server, long term, Func<(long Written, AppliedEntries Log)> getProgress)
 {
@@ -190,8 +190,10 @@ internal sealed class TimelineMaintenance(
 
     private async Task WriteBaseAsync(CancellationToken stopping)
     {
+        // After a gap, the older objects may be another cluster's. Its next segment will show that.
+        var followsGap = _check.Base is null;
         _check.Use(await new BaseWriter(group, folder, getProgress().Log).WriteAsync(stopping).ConfigureAwait(false));
-        _isPruneDue = true;
+        _isPruneDue = !followsGap;
         await _check.CheckLogAsync(getProgress().Written, isFull: true, stopping).ConfigureAwait(false);
         if (_check.Base is null)
         {
@@ -220,7 +222,7 @@ internal sealed class TimelineMaintenance(
         return timelines.Any(one => one.Timeline == folder.Timeline);
     }
 
-    /// <summary>Deletes what precedes the newest intact base that is as old as the retention, and only in this timeline.</summary>
+    /// <summary>Deletes what precedes the newest intact base that is as old as the retention, in this timeline only.</summary>
     private async Task PruneAsync(CancellationToken stopping)
     {
         var listed = await folder.ListAsync(stopping).ConfigureAwait(false);

@@ -10,7 +10,7 @@ internal sealed record Period(ImmutableArray<StoredBase> Bases, Moment Last)
     public bool Contains(long index) => First.Index <= index && index <= Last.Index;
 }
 
-/// <summary>Works out what a timeline can restore from its listing. Its memory does not depend on the number of segments.</summary>
+/// <summary>Works out what a timeline can restore from its listing. It holds no list of the segments.</summary>
 internal sealed class TimelineSurvey
 {
     private readonly ImmutableArray<StoredBase> _bases;
@@ -31,7 +31,7 @@ internal sealed class TimelineSurvey
         }
     }
 
-    /// <summary>The lowest index from which two copies of the cluster have written different entries; null if none have.</summary>
+    /// <summary>The lowest index from which two copies of the cluster have written different entries, if any.</summary>
     public long? ForkIndex { get; private set; }
 
     /// <summary>The last entry of any object.</summary>
