@@ -158,6 +158,9 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
     {
         StartImport start => ImportRules.Start(_store, start, term, timestamp),
         AppendEvents append => EventRules.Append(_store, append),
+        DeleteEvents delete when EpochRules.HasEnded(_store, delete.Epoch) => new NotAccepted(EntityEpoch.Explain(delete.Entity)),
+        SnapshotChange change when EpochRules.HasEnded(_store, change.Epoch) =>
+            new NotAccepted(EntityEpoch.Explain(change.Entity)),
         DeleteEvents delete => EventRules.Delete(_store, delete),
         SaveSnapshotPart save => SnapshotRules.Save(_store, save),
         DeleteSnapshotRange delete => SnapshotRules.Delete(_store, delete),

@@ -12,7 +12,7 @@ public sealed class EntityEncodingTests
 {
     private const string IdBytes = "10 01000000000000000000000000000000";
     private const string EventBytes = "01 0E 05 0173 0161 0100 01 0174";
-    private const string SaveBytes = $"0161 {IdBytes} 00 05 0C 0E 016D 01 00 0109";
+    private const string SaveBytes = $"0161 {IdBytes} 00 05 0C 0E 016D 01 00 0109 00";
 
     private static readonly Guid Id = new(1, 0, 0, new byte[8]);
     private static readonly SaveSnapshotPart Save = new("a", Id, 0, new SnapshotHeader(5, 6, 7, "m", 1), 0, new byte[] { 9 });
@@ -20,10 +20,10 @@ public sealed class EntityEncodingTests
 
     private static readonly (EntityCommand Command, string Bytes)[] Commands =
     [
-        (Append("a", 0, 1), $"0201 01 0161 0177 00 01 {EventBytes}"),
-        (new DeleteEvents("a", 300), "0202 0161 D804"),
+        (Append("a", 0, 1), $"0201 01 0161 0177 00 01 {EventBytes} 00"),
+        (new DeleteEvents("a", 300) { Epoch = 5 }, "0202 0161 D804 05"),
         (Save, $"0203 {SaveBytes}"),
-        (new DeleteSnapshotRange("a", Id, 0, new SnapshotRange(1, 2, 3, 4)), $"0204 0161 {IdBytes} 00 02040608"),
+        (new DeleteSnapshotRange("a", Id, 0, new SnapshotRange(1, 2, 3, 4)), $"0204 0161 {IdBytes} 00 02040608 00"),
         (new ImportEvents("a", 0, [Stored], 2), $"0205 0161 00 01 04 0161 0177 {EventBytes} 02"),
         (new ImportSnapshotPart(Save), $"0206 {SaveBytes}"),
         (new StartImport(1), "0207 01"),

@@ -60,6 +60,8 @@ internal sealed class EntityClient
 
     public LoadedSnapshots Loaded { get; } = new();
 
+    public RecoveryEpochs Epochs { get; } = new();
+
     public UnstoredSequenceNumbers Unstored { get; } = new();
 
     public ILoggingAdapter Logger { get; init; } = NoLogger.Instance;
@@ -156,6 +158,14 @@ internal sealed class EntityClient
         var versioned = DecodeResult<VersionedResult>(read.Result);
         var version = versioned.Version with { Group = read.Source.Group };
         return (Expect<T>(versioned.Result), new ReadPoint(read.Revision, version));
+    }
+
+    /// <summary>Runs a query, and also returns the <see cref="EntityEpoch"/> that its result belongs to.</summary>
+    public async Task<(T Result, long Epoch)> ReadWithEpochAsync<T>(EntityQuery query, TimeSpan? deadline = null)
+        where T : EntityResult
+    {
+        var versioned = await ReadAsync<VersionedResult>(new ReadVersioned(query), deadline).ConfigureAwait(false);
+        return (Expect<T>(versioned.Result), versioned.Version.Epoch);
     }
 
     /// <summary>Checks health with a linearizable read, which requires a leader and a quorum.</summary>

@@ -6,7 +6,9 @@ namespace Raft.Persistence.Client;
 /// Saves, loads and deletes the serialized snapshots of entities, part by part. Callers must have at most one change in
 /// flight per entity.
 /// </summary>
-internal sealed class SnapshotClient(EntityClient client)
+/// <param name="client">The group's client.</param>
+/// <param name="epoch">The <see cref="EntityEpoch"/> of the changes.</param>
+internal sealed class SnapshotClient(EntityClient client, long epoch = EntityEpoch.Any)
 {
     /// <summary>
     /// Splits a snapshot into one save command per part, and sets the header's part count. The caller sets each command's
@@ -36,19 +38,28 @@ internal sealed class SnapshotClient(EntityClient client)
     }
 
     /// <summary>Loads the snapshot with the highest sequence number in a range; null if there is none.</summary>
-    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, SnapshotRange range)
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, SnapshotRange range) =>
+        (await LoadWithEpochAsync(entity, range).ConfigureAwait(false)).Snapshot;
+
+    /// <summary>Loads a snapshot like <see cref="LoadAsync"/>, and also returns the epoch in which it was read.</summary>
+    public async Task<((SnapshotHeader Header, byte[] Bytes)? Snapshot, long Epoch)> LoadWithEpochAsync(
+        string entity, SnapshotRange range)
     {
         var deadline = client.Now + client.Settings.ReadTimeout;
         var find = new FindSnapshot(ValidateEntity(entity), range);
-        while (await client.ReadAsync<EntityResult>(find, deadline).ConfigureAwait(false) is SnapshotPart first)
+        while (true)
         {
-            if (await ReadPartsAsync(entity, first).ConfigureAwait(false) is { } bytes)
+            var (found, foundIn) = await client.ReadWithEpochAsync<EntityResult>(find, deadline).ConfigureAwait(false);
+            if (found is not SnapshotPart first)
             {
-                return (first.Header, bytes);
+                return (null, foundIn);
+            }
+
+            if (await ReadPartsAsync(entity, first, foundIn).ConfigureAwait(false) is { } bytes)
+            {
+                return ((first.Header, bytes), foundIn);
             }
         }
-
-        return null;
     }
 
     private static string ValidateEntity(string entity) => EntityLimits.ProblemOfEntity(entity) is { } problem
@@ -58,14 +69,17 @@ internal sealed class SnapshotClient(EntityClient client)
     /// <summary>
     /// Reads the remaining parts of a snapshot. Returns null if it was replaced or deleted in the meantime.
     /// </summary>
-    private async Task<byte[]?> ReadPartsAsync(string entity, SnapshotPart first)
+    private async Task<byte[]?> ReadPartsAsync(string entity, SnapshotPart first, long foundIn)
     {
         using var bytes = new MemoryStream();
         bytes.Write(first.Bytes.Span);
         for (var part = 1; part < first.Header.Parts; part++)
         {
             var read = new ReadSnapshotPart(entity, first.Header.Number, first.Stamp, part);
-            if (await client.ReadAsync<EntityResult>(read).ConfigureAwait(false) is not SnapshotPart next)
+            var (found, readIn) = await client.ReadWithEpochAsync<EntityResult>(read).ConfigureAwait(false);
+
+            // A restored group issues the same stamps again, to other snapshots.
+            if (found is not SnapshotPart next || readIn != foundIn)
             {
                 return null;
             }
@@ -81,7 +95,8 @@ internal sealed class SnapshotClient(EntityClient client)
 
     // Do not retry with the new revision, because that could destroy a snapshot that a later incarnation has saved.
     private async Task<long> ChangeAsync(SnapshotChange change, TimeSpan? deadline) =>
-        await client.ApplyAsync<EntityResult>(change, deadline).ConfigureAwait(false) is SnapshotsChanged changed
+        await client.ApplyAsync<EntityResult>(change with { Epoch = epoch }, deadline).ConfigureAwait(false)
+            is SnapshotsChanged changed
             ? changed.Revision
             : throw new RaftPersistenceException(
                 $"Another incarnation concurrently changed the snapshots of '{change.Entity}'.", RaftOutcome.Unknown)

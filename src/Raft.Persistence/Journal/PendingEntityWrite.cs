@@ -60,6 +60,9 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
 
     public TimeSpan Arrival { get; }
 
+    /// <inheritdoc cref="EntityEpoch" />
+    public long Epoch { get; init; }
+
     /// <summary>The persistence ID; null if the request has no events and only carries <c>DeferAsync</c> handlers.</summary>
     public string? Entity { get; set; }
 
@@ -102,7 +105,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
         var events = _atomicWrites.Count == 1
             ? _atomicWrites[0].Events
             : [.. _atomicWrites[_storedCount.._chunkEnd].SelectMany(static atom => atom.Events)];
-        Chunk = new EntityWrite(Entity!, _writer, After, events);
+        Chunk = new EntityWrite(Entity!, _writer, After, events) { Epoch = Epoch };
         return true;
     }
 

@@ -41,7 +41,10 @@ internal sealed class RaftJournal : WriteJournalBase
         switch (message)
         {
             case WriteMessages write:
-                Submit(new PendingEntityWrite(write, _encode, _group.Settings.MaxWriteBytes, _group.Now));
+                Submit(new PendingEntityWrite(write, _encode, _group.Settings.MaxWriteBytes, _group.Now)
+                {
+                    Epoch = _group.Epochs.Of(write.PersistentActor),
+                });
                 return true;
             case ReplayMessages replay:
                 _ = RecoverAsync(replay);
@@ -89,7 +92,8 @@ internal sealed class RaftJournal : WriteJournalBase
             // Wait for the previous incarnation's writes. If one were applied after the read, the group would refuse the new
             // incarnation's first write.
             await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            var highest = await ReplayAsync(replay).ConfigureAwait(false);
+            var (highest, epoch) = await ReplayAsync(replay).ConfigureAwait(false);
+            _group.Epochs.RecordReplay(actor, epoch);
             _writes.Tell(new Recovered(actor, replay.PersistenceId, replay.FromSequenceNr - 1, highest), _self);
             _group.Unstored.Remove(actor);
             _group.Metrics.RecordRecovery(_group.Now - startedAt);
@@ -104,15 +108,21 @@ internal sealed class RaftJournal : WriteJournalBase
     }
 
     /// <summary>
-    /// Replays events, and returns the highest sequence number as of the first page. If another incarnation writes after
-    /// that, the group refuses this actor's writes.
+    /// Replays events, and returns the highest sequence number and the epoch as of the first page. If another incarnation writes
+    /// after that, the group refuses this actor's writes.
     /// </summary>
-    private async Task<long> ReplayAsync(ReplayMessages replay)
+    private async Task<(long Highest, long Epoch)> ReplayAsync(ReplayMessages replay)
     {
         var read = new ReadHistory(
             replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _group.Settings.PageBytes);
-        var page = await _group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
-        if (await HasMissedSnapshotAsync(replay, page).ConfigureAwait(false))
+        var load = _group.Loaded.Take(replay.PersistentActor);
+        var (page, epoch) = await _group.ReadWithEpochAsync<HistoryPage>(read).ConfigureAwait(false);
+        if (load is not null && load.Epoch != epoch)
+        {
+            throw RewoundDuringRecovery(read);
+        }
+
+        if (await HasMissedSnapshotAsync(read, load, page).ConfigureAwait(false))
         {
             throw DeletedDuringRecovery(read, page);
         }
@@ -127,7 +137,7 @@ internal sealed class RaftJournal : WriteJournalBase
 
             if (!page.HasMore)
             {
-                return highest;
+                return (highest, epoch);
             }
 
             read = read with
@@ -136,7 +146,12 @@ internal sealed class RaftJournal : WriteJournalBase
                 To = Math.Min(read.To, highest),
                 MaxCount = read.MaxCount - page.Events.Length,
             };
-            page = await _group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+            (page, var pageEpoch) = await _group.ReadWithEpochAsync<HistoryPage>(read).ConfigureAwait(false);
+            if (pageEpoch != epoch)
+            {
+                throw RewoundDuringRecovery(read);
+            }
+
             if (page.DeletedTo >= read.From)
             {
                 throw DeletedDuringRecovery(read, page);
@@ -149,10 +164,12 @@ internal sealed class RaftJournal : WriteJournalBase
     /// its snapshot. The actor would then continue with the correct sequence number but a wrong state. A gap alone is not an
     /// error, because entities may delete events without a snapshot.
     /// </summary>
-    private async Task<bool> HasMissedSnapshotAsync(ReplayMessages replay, HistoryPage first) =>
-        _group.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
-        && first.DeletedTo >= replay.FromSequenceNr
+    private async Task<bool> HasMissedSnapshotAsync(ReadHistory read, SnapshotLoad? load, HistoryPage first) =>
+        load is { Newer: var newer } && newer.Entity == read.Entity && first.DeletedTo >= read.From
         && await _group.ReadAsync<EntityResult>(newer).ConfigureAwait(false) is SnapshotPart;
+
+    private static RaftPersistenceException RewoundDuringRecovery(ReadHistory read) =>
+        new($"The group of '{read.Entity}' was restored, recovered or replaced while the actor recovered. Restart the actor.");
 
     private static RaftPersistenceException DeletedDuringRecovery(ReadHistory read, HistoryPage page) =>
         new($"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Restart the actor.");
@@ -161,17 +178,22 @@ internal sealed class RaftJournal : WriteJournalBase
     {
         var entity = delete.PersistenceId;
         var deadline = _group.Now + _group.Settings.WriteTimeout;
+        var epoch = _group.Epochs.Of(delete.PersistentActor);
         try
         {
             await AwaitWritesAsync(entity).ConfigureAwait(false);
 
             // Cap the deletion at the highest stored sequence number. Otherwise a delayed duplicate could delete events that
             // are written later.
-            var state = await _group.ReadAsync<EntityState>(new ReadEntity(entity), deadline).ConfigureAwait(false);
+            var (state, current) = await _group.ReadWithEpochAsync<EntityState>(new ReadEntity(entity), deadline)
+                .ConfigureAwait(false);
             var to = Math.Min(delete.ToSequenceNr, state.Highest);
-            if (to > state.DeletedTo)
+
+            // An outdated actor must learn that, also if the restored history has nothing to delete.
+            if (to > state.DeletedTo || (epoch != EntityEpoch.Any && epoch != current))
             {
-                await _group.ApplyAsync<EntityState>(new DeleteEvents(entity, to), deadline).ConfigureAwait(false);
+                var command = new DeleteEvents(entity, to) { Epoch = epoch };
+                await _group.ApplyAsync<EntityState>(command, deadline).ConfigureAwait(false);
             }
 
             delete.PersistentActor.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr), _self);

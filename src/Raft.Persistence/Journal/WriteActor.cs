@@ -216,6 +216,10 @@ internal sealed class WriteActor(EntityClient group) : UntypedActor
             case EntityWriteStatus.Invalid:
                 Complete(write, FailureOf(write, "its servers consider the write malformed; they may run a different version"));
                 break;
+            case EntityWriteStatus.Outdated:
+                var reason = $"The entity {EntityEpoch.Explain(write.Entity!)}.";
+                Complete(write, new RaftPersistenceException(reason, RaftOutcome.Unknown));
+                break;
             default:
                 // Report a failure and never a rejection. After a rejection, the actor would continue with a stale state.
                 var conflict = $"Another incarnation of '{write.Entity}' has written events: the group has them up to "

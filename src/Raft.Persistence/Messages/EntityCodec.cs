@@ -63,6 +63,7 @@ internal static class EntityCodec
                 writer.Byte(2);
                 writer.Text(delete.Entity);
                 writer.Signed(delete.To);
+                writer.Index(delete.Epoch);
                 break;
             case SaveSnapshotPart save:
                 writer.Byte(3);
@@ -74,6 +75,7 @@ internal static class EntityCodec
                 writer.Id(delete.Change);
                 writer.Index(delete.Revision);
                 writer.Range(delete.Range);
+                writer.Index(delete.Epoch);
                 break;
             case ImportEvents import:
                 writer.Byte(5);
@@ -98,9 +100,9 @@ internal static class EntityCodec
     private static EntityCommand ReadCommand(ref WireReader reader) => reader.Byte() switch
     {
         1 => new AppendEvents(reader.List(EntityFields.Write)),
-        2 => new DeleteEvents(reader.Text(), reader.Signed()),
+        2 => new DeleteEvents(reader.Text(), reader.Signed()) { Epoch = reader.Index() },
         3 => reader.Save(),
-        4 => new DeleteSnapshotRange(reader.Text(), reader.Id(), reader.Index(), reader.Range()),
+        4 => new DeleteSnapshotRange(reader.Text(), reader.Id(), reader.Index(), reader.Range()) { Epoch = reader.Index() },
         5 => new ImportEvents(reader.Text(), reader.Index(), reader.List(EntityFields.Stored), reader.Index()),
         6 => new ImportSnapshotPart(reader.Save()),
         7 => new StartImport(reader.Index()),

@@ -17,7 +17,11 @@ internal sealed record AppendEvents(ImmutableArray<EntityWrite> Writes) : Entity
 /// The last sequence number to delete. It must not exceed a highest sequence number that the caller has read; otherwise a
 /// delayed duplicate could delete later events.
 /// </param>
-internal sealed record DeleteEvents(string Entity, long To) : EntityCommand;
+internal sealed record DeleteEvents(string Entity, long To) : EntityCommand
+{
+    /// <inheritdoc cref="EntityEpoch" />
+    public long Epoch { get; init; }
+}
 
 /// <summary>
 /// A compare-and-set change of an entity's snapshots: a delayed duplicate finds a different revision and has no effect. The
@@ -30,7 +34,11 @@ internal sealed record DeleteEvents(string Entity, long To) : EntityCommand;
 /// The expected revision, from <see cref="EntityState"/> or the last result. If it is unknown, pass 0: a mismatch changes
 /// nothing and returns the current revision.
 /// </param>
-internal abstract record SnapshotChange(string Entity, Guid Change, long Revision) : EntityCommand;
+internal abstract record SnapshotChange(string Entity, Guid Change, long Revision) : EntityCommand
+{
+    /// <inheritdoc cref="EntityEpoch" />
+    public long Epoch { get; init; }
+}
 
 /// <summary>
 /// Saves one part of a snapshot. Parts are numbered from 0 and sent sequentially, each with the revision returned for the

@@ -85,10 +85,11 @@ internal static class EntityFields
         writer.Text(write.Writer);
         writer.Index(write.After);
         writer.List(write.Events, Event);
+        writer.Index(write.Epoch);
     }
 
-    public static EntityWrite Write(this ref WireReader reader) => new(
-        reader.Text(), reader.Text(), reader.Index(), reader.List(Event));
+    public static EntityWrite Write(this ref WireReader reader) =>
+        new(reader.Text(), reader.Text(), reader.Index(), reader.List(Event)) { Epoch = reader.Index() };
 
     public static void Header(this ref WireWriter writer, SnapshotHeader header)
     {
@@ -121,10 +122,14 @@ internal static class EntityFields
         writer.Header(save.Header);
         writer.Index(save.Part);
         writer.Bytes(save.Bytes.Span);
+        writer.Index(save.Epoch);
     }
 
-    public static SaveSnapshotPart Save(this ref WireReader reader) => new(
-        reader.Text(), reader.Id(), reader.Index(), reader.Header(), reader.Int(), reader.Bytes());
+    public static SaveSnapshotPart Save(this ref WireReader reader) =>
+        new(reader.Text(), reader.Id(), reader.Index(), reader.Header(), reader.Int(), reader.Bytes())
+        {
+            Epoch = reader.Index(),
+        };
 
     public static void Result(this ref WireWriter writer, WriteResult result)
     {
@@ -133,5 +138,5 @@ internal static class EntityFields
     }
 
     public static WriteResult Result(this ref WireReader reader) =>
-        new((EntityWriteStatus)reader.Choice((byte)EntityWriteStatus.Invalid, "write status"), reader.Index());
+        new((EntityWriteStatus)reader.Choice((byte)EntityWriteStatus.Outdated, "write status"), reader.Index());
 }

@@ -22,6 +22,9 @@ internal enum EntityWriteStatus : byte
 
     /// <summary>The write can never be stored; <see cref="EntityLimits.ProblemOf(EntityWrite)"/> gives the reason.</summary>
     Invalid,
+
+    /// <summary>The writer recovered in an earlier epoch. An attempt from before that epoch's end may have been stored.</summary>
+    Outdated,
 }
 
 /// <summary>The status of a write, and its entity's highest sequence number afterwards.</summary>

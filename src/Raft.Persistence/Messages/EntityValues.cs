@@ -51,6 +51,9 @@ internal sealed record StoredEvent(long Position, string Entity, string Writer, 
 /// <param name="Events">At least one event, with increasing sequence numbers above <paramref name="After"/>.</param>
 internal sealed record EntityWrite(string Entity, string Writer, long After, ImmutableArray<EventData> Events)
 {
+    /// <inheritdoc cref="EntityEpoch" />
+    public long Epoch { get; init; }
+
     /// <summary>An upper bound on the encoded size, in bytes.</summary>
     public int Size
     {
@@ -68,7 +71,7 @@ internal sealed record EntityWrite(string Entity, string Writer, long After, Imm
 
     /// <summary>Returns an upper bound on a write's encoded size without its events, in bytes.</summary>
     public static int SizeWithoutEvents(string entity, string writer) =>
-        14 + EntityLimits.SizeOf(entity) + EntityLimits.SizeOf(writer);
+        23 + EntityLimits.SizeOf(entity) + EntityLimits.SizeOf(writer);
 }
 
 /// <summary>The metadata of an entity's snapshot.</summary>

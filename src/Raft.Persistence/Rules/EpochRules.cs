@@ -1,3 +1,4 @@
+using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Rules;
@@ -5,6 +6,9 @@ namespace Raft.Persistence.Rules;
 /// <summary>The state machine's rules for epochs, which begin with a new group, a restore or a forced recovery.</summary>
 internal static class EpochRules
 {
+    /// <summary>Returns whether a command's <see cref="EntityEpoch"/> is not the current one.</summary>
+    public static bool HasEnded(IEventStore store, long epoch) => epoch != EntityEpoch.Any && epoch != store.Totals.Gaps.End;
+
     /// <summary>Skips the offsets that the lost history may have issued.</summary>
     public static void StartEpoch(IEventStore store, Epoch epoch)
     {

@@ -47,6 +47,11 @@ internal static class EventRules
             return new(EntityWriteStatus.Invalid, highest);
         }
 
+        if (EpochRules.HasEnded(store, write.Epoch))
+        {
+            return new(EntityWriteStatus.Outdated, highest);
+        }
+
         if (highest != write.After)
         {
             return new(OutcomeOfEarlierAttempt(store.Rows, before, write), highest);

@@ -17,18 +17,13 @@ internal sealed class RaftSnapshotStore : UntypedActor
     private readonly EntityClient _group = RaftPersistence.Get(Context.System).Group;
     private readonly bool _publishes = Context.System.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands");
     private readonly EntityPayloadSerializer _payloads;
-    private readonly SnapshotClient _snapshots;
 
     // One queue per entity. The request at the head of each queue is in progress.
     private readonly Dictionary<string, Queue<Work>> _queues = [];
     private long _waitingBytes;
 
-    public RaftSnapshotStore(Config config)
-    {
-        _payloads = new EntityPayloadSerializer(
-            Context.System, config, new RoundTripCheck(_group, Context.GetLogger(), isSnapshot: true));
-        _snapshots = new SnapshotClient(_group);
-    }
+    public RaftSnapshotStore(Config config) => _payloads = new EntityPayloadSerializer(
+        Context.System, config, new RoundTripCheck(_group, Context.GetLogger(), isSnapshot: true));
 
     private TimeSpan Deadline => _group.Now + _group.Settings.WriteTimeout;
 
@@ -36,9 +31,6 @@ internal sealed class RaftSnapshotStore : UntypedActor
     {
         switch (message)
         {
-            case LoadSnapshot load when load.Criteria.Equals(SnapshotSelectionCriteria.None):
-                Sender.Tell(new LoadSnapshotResult(null, load.ToSequenceNr));
-                break;
             case LoadSnapshot load:
                 OnLoad(load, Sender);
                 break;
@@ -82,6 +74,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
         var entity = save.Metadata.PersistenceId;
         var number = save.Metadata.SequenceNr;
         var deadline = Deadline;
+        var snapshots = new SnapshotClient(_group, _group.Epochs.Of(Sender));
         var time = save.Metadata.Timestamp == default ? Context.System.Scheduler.Now.UtcDateTime : save.Metadata.Timestamp;
         try
         {
@@ -108,7 +101,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
             async Task<object> SaveAsync()
             {
                 var header = new SnapshotHeader(number, TicksOf(time), serializer, manifest, 1);
-                await _snapshots.SaveAsync(entity, header, bytes, deadline).ConfigureAwait(false);
+                await snapshots.SaveAsync(entity, header, bytes, deadline).ConfigureAwait(false);
                 return new SaveSnapshotSuccess(new SnapshotMetadata(entity, number, time));
             }
         }
@@ -123,12 +116,13 @@ internal sealed class RaftSnapshotStore : UntypedActor
     private void OnDelete(object request, string entity, SnapshotRange range, object success, Func<Exception, object> failure)
     {
         var deadline = Deadline;
+        var snapshots = new SnapshotClient(_group, _group.Epochs.Of(Sender));
         var eventStream = _publishes ? Context.System.EventStream : null;
         Enqueue(new Work(entity, Sender, DeleteAsync, failure));
 
         async Task<object> DeleteAsync()
         {
-            await _snapshots.DeleteAsync(entity, range, deadline).ConfigureAwait(false);
+            await snapshots.DeleteAsync(entity, range, deadline).ConfigureAwait(false);
             eventStream?.Publish(request);
             return success;
         }
@@ -136,30 +130,30 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void OnLoad(LoadSnapshot load, IActorRef actor)
     {
+        _group.Epochs.RecordLoad(actor);
+        if (load.Criteria.Equals(SnapshotSelectionCriteria.None))
+        {
+            actor.Tell(new LoadSnapshotResult(null, load.ToSequenceNr));
+            return;
+        }
+
         var range = RangeOf(load.Criteria, load.ToSequenceNr);
         Enqueue(new Work(load.PersistenceId, actor, LoadAndRecordAsync, static cause => new LoadSnapshotFailed(cause)));
 
         async Task<object> LoadAndRecordAsync()
         {
-            var loaded = await LoadAsync(load, range).ConfigureAwait(false);
-            var newer = range with { MinNumber = (loaded.Snapshot?.Metadata.SequenceNr + 1) ?? range.MinNumber };
-            _group.Loaded.Record(actor, new FindSnapshot(load.PersistenceId, newer));
-            return loaded;
+            var entity = load.PersistenceId;
+            var (stored, epoch) = await new SnapshotClient(_group).LoadWithEpochAsync(entity, range).ConfigureAwait(false);
+            var snapshot = stored is var (header, bytes) ? Deserialize(entity, header, bytes) : null;
+            var newer = range with { MinNumber = (snapshot?.Metadata.SequenceNr + 1) ?? range.MinNumber };
+            _group.Loaded.Record(actor, new SnapshotLoad(new FindSnapshot(entity, newer), epoch));
+            return new LoadSnapshotResult(snapshot, load.ToSequenceNr);
         }
     }
 
-    private async Task<LoadSnapshotResult> LoadAsync(LoadSnapshot load, SnapshotRange range)
-    {
-        var entity = load.PersistenceId;
-        if (await _snapshots.LoadAsync(entity, range).ConfigureAwait(false) is not var (header, bytes))
-        {
-            return new LoadSnapshotResult(null, load.ToSequenceNr);
-        }
-
-        var metadata = new SnapshotMetadata(entity, header.Number, new DateTime(header.Timestamp, DateTimeKind.Utc));
-        return new LoadSnapshotResult(
-            new SelectedSnapshot(metadata, _payloads.Read(header.Serializer, header.Manifest, bytes)), load.ToSequenceNr);
-    }
+    private SelectedSnapshot Deserialize(string entity, SnapshotHeader header, byte[] bytes) => new(
+        new SnapshotMetadata(entity, header.Number, new DateTime(header.Timestamp, DateTimeKind.Utc)),
+        _payloads.Read(header.Serializer, header.Manifest, bytes));
 
     private void Enqueue(Work work)
     {

@@ -456,6 +456,12 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("recovery: a projection resumes from a lost offset", "Rules/QueryRules.cs",
             "Gaps.Find(read.After)", "Gaps.Find(0)")
             with { Project = "src/Raft.Persistence", Needs = "entities,recover" },
+        ForProduct("recovery: an entity that outlived a rewind appends", "Rules/EventRules.cs",
+            "EpochRules.HasEnded(store, write.Epoch)", "EpochRules.HasEnded(store, EntityEpoch.Any)")
+            with { Project = "src/Raft.Persistence", Needs = "entities,restore" },
+        ForProduct("recovery: an entity that outlived a rewind saves a snapshot", "EntityLog.cs",
+            "EpochRules.HasEnded(_store, change.Epoch)", "EpochRules.HasEnded(_store, EntityEpoch.Any)")
+            with { Project = "src/Raft.Persistence", Needs = "entities,recover" },
         ForProduct("recovery: a restored group's timers are late", "StateMachine/Applying/EntryApplier.cs",
             "SkipTo(backupTime)", "SkipTo(0 * backupTime)")
             with { Needs = "ledger,backup,new cluster" },

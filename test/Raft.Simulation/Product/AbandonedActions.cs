@@ -15,7 +15,7 @@ internal static class AbandonedActions
         var service = run.Pick(run.Cluster.Services)!;
         (string Name, bool IsPossible, Func<StepRun, Service, Task> AbandonAsync)[] actions =
         [
-            ("restore", service is { IsRewinding: false } and not EntityService, AbandonRestoreAsync),
+            ("restore", !service.IsRewinding, AbandonRestoreAsync),
             ("backup", true, AbandonBackupAsync),
             ("verify", service is LedgerService, AbandonRepairAsync),
             ("scale", run.Cluster.Plan.Discovery is null, AbandonJoinAsync),

@@ -1,12 +1,15 @@
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence.Query;
+using Raft.Actors.Node;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Query;
 using Raft.Settings;
 using Raft.Simulation.Entities;
+using Raft.Simulation.Storage;
+using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
@@ -27,16 +30,24 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
 
     public override bool IsDurable => true;
 
+    private SimulatedUploads Uploads => field ??= new(Cluster.World.Seed);
+
     public override string? FindUnfinished() =>
         Peek(Group.Leader!, Keys[0]).SequenceEqual(_projected) ? null : "the projection is stalled";
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) =>
         new EntityLog(replica is null ? new MemoryEventStore() : new Store(replica), feed);
 
+    protected override RaftEnvironment Customize(Replica replica, RaftEnvironment environment) => environment with
+    {
+        RestoreResources = Uploads.Restart(replica.Disk, static () => new EntityLog(new MemoryEventStore()), Cluster.Report),
+    };
+
     protected override void StartClients()
     {
         AddKeys();
         _client = EntityClient.Start(System, _settings, ClientSettings.Contacts);
+        StartResidents();
         Cluster.Spawn(async () =>
         {
             while (true)
@@ -80,6 +91,25 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
     private static ReadHistory HistoryOf(KeyHistory key) => new(key.Name, 1, long.MaxValue, long.MaxValue, PageBytes);
 
     private static long WriteOf(StoredEvent stored) => BitConverter.ToInt64(stored.Data.Payload.Span);
+
+    /// <summary>Starts two incarnations of one entity. The idle one often finds that the other has passed a rewind.</summary>
+    private void StartResidents()
+    {
+        var random = SeededRandom.Stream(Cluster.World.Seed, $"{Name} residents");
+        foreach (var idleSeconds in (int[])[2, 10])
+        {
+            var entity = new ResidentEntity(Cluster, _client, random);
+            Cluster.Spawn(async () =>
+            {
+                while (true)
+                {
+                    await Cluster.DelayAsync(random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(idleSeconds)));
+                    await Cluster.UntilAsync(() => !IsClosed);
+                    await CountAsync(entity.StepAsync());
+                }
+            });
+        }
+    }
 
     private async Task ProjectAsync(KeyHistory key)
     {

@@ -43,8 +43,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     /// <summary>Rolls a running group back to an index or a time, as after a wrong command.</summary>
     public static async Task RestoreMomentAsync(StepRun run)
     {
-        if (RecoveryActions.PickService(run, static one => one is { Archiving: not null } and not EntityService)
-            is not { } picked)
+        if (RecoveryActions.PickService(run, static one => one.Archiving is not null) is not { } picked)
         {
             return;
         }
@@ -160,7 +159,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             }
 
             var entries = Enumerable.Range(1, (int)(leader.Log.LastIndex - leader.Log.BaseIndex));
-            if (leader.Configuration.IsAwaitingRestore && service is not EntityService && entries.Any(
+            if (leader.Configuration.IsAwaitingRestore && entries.Any(
                 offset => leader.Log.SlotAt(leader.Log.BaseIndex + offset).Kind is EntryKind.Command or EntryKind.Transaction))
             {
                 Cluster.Report($"a group that waits for its restore has accepted a command; {service.Name}");

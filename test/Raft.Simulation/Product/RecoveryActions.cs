@@ -243,9 +243,7 @@ internal static class RecoveryActions
                 service.Cluster.Report($"an intact archive arrived damaged; {failed.Message}");
             }
 
-            // The last attempt succeeded, but its response was lost.
-            var isDone = service.IsClosed && failed.Message.Contains("already been restored", StringComparison.Ordinal);
-            return isDone ? RaftOutcome.Done : failed.Outcome;
+            return failed.Outcome;
         }
     }
 
