@@ -23,7 +23,7 @@ public sealed class LayerTests
     [Theory]
     [InlineData(
         "Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
-    [InlineData("Raft.Hosting", "Configuration Logging Collections Locks Backups (root)")]
+    [InlineData("Raft.Hosting", "Configuration Logging Collections Locks Entities Backups (root)")]
     public void Layer_depends_only_on_the_layers_before_it(string project, string order)
     {
         var layers = order.Split(' ').ToList();

@@ -125,7 +125,12 @@ internal sealed class ApplicationGroups
         var started = from other in others
                       where other.IsTyped()
                       select new DataGroup(other.Server.Settings.Group, other.Client.Value);
-        return new(context, [.. built.Concat(started).Where(group => named is null || group.Name == named)]);
+        var entities = runtime?.Builder.Groups
+            .FirstOrDefault(group => group.InspectEntities is not null && (named is null || group.Name == named));
+        return new(context, [.. built.Concat(started).Where(group => named is null || group.Name == named)])
+        {
+            Entities = entities is null ? null : (entities.Name, entities.InspectEntities!(runtime!)),
+        };
     }
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;

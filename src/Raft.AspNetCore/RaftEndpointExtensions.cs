@@ -66,6 +66,7 @@ public static class RaftEndpointExtensions
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
             QuotaEndpoints.Map(groupRoutes, groups.QuotaOf);
             TableEndpoints.Map(groupRoutes, groups.DataOf);
+            EntityEndpoints.Map(groupRoutes, groups.DataOf);
             EffectEndpoints.Map(groupRoutes, groups.DataOf);
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.ShownSections);
         }

@@ -34,6 +34,7 @@ internal sealed class CommandSet
             BackupCommands.Create(_options),
             new ArchiveCommands(_options).Create(),
             new TableCommands(_options).Create(),
+            new EntityCommands(_options).Create(),
             EffectCommands.Timer(_options),
             EffectCommands.Outbox(_options),
             Parent("kv", "Read and write the keys of Raft.Host", KeyCommands.Create(_options)),

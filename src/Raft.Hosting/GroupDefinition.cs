@@ -39,6 +39,9 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
     /// <inheritdoc cref="Backups.GroupBackup.ReadLastOffset" />
     public Func<ReadOnlyMemory<byte>, long>? ReadLastOffset { get; init; }
 
+    /// <summary>Creates the operators' view of the group's entities; null if it has none.</summary>
+    public Func<RaftRuntime, Entities.IEntityInspector>? InspectEntities { get; init; }
+
     /// <summary>The key of the group's actor in Akka.Hosting's registry, and how to register it; null if none.</summary>
     public (Type Key, Action<ActorRegistry, IActorRef> Register)? Registration { get; private init; }
 

@@ -1,5 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
 using Raft.Messages;
+using Raft.Persistence.Inspection;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Rules;
 using Raft.Persistence.Store;
@@ -100,15 +101,8 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         EntityCodec.IsDeletion(BytesOf(command).Span);
 
-    string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command) => Decode(command, EntityCodec.DecodeCommand, out _) switch
-    {
-        AppendEvents append => "AppendEvents " + string.Join(
-            ", ",
-            append.Writes.Select(static write => $"{write.Entity}[{write.After + 1}..{write.After + write.Events.Length}]")),
-        DeleteEvents delete => $"DeleteEvents {delete.Entity}[..{delete.To}]",
-        SnapshotChange change => $"{change.GetType().Name} {change.Entity}",
-        var other => other?.GetType().Name,
-    };
+    string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command) =>
+        Decode(command, EntityCodec.DecodeCommand, out _) is { } decoded ? EntityViews.Describe(decoded) : null;
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) => EntityCodec.IsStartOfImport(command);
 

@@ -6,6 +6,7 @@ using Akka.Persistence.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Hosting;
 using Raft.Persistence.Client;
+using Raft.Persistence.Inspection;
 using Raft.Persistence.Transfer;
 using Raft.Settings;
 
@@ -25,6 +26,7 @@ internal sealed class PersistenceFeature(string group, Action<AkkaPersistenceJou
         Defaults = EntitySettings.Reference.GetConfig("raft-persistence.group-defaults"),
         NewMachine = static (_, feed) => new EntityLog(feed),
         ReadLastOffset = TransferFormat.ReadLastPosition,
+        InspectEntities = static runtime => new GroupInspector(RaftPersistence.Get(runtime).Group),
     };
 
     public override Config Defaults { get; } = EntitySettings.Reference.GetConfig("raft-persistence.system-defaults")

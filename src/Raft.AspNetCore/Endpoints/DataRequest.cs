@@ -2,11 +2,12 @@ using System.Buffers.Text;
 using System.Globalization;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Entities;
 using Raft.Tables.Formats;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>A request for tables, timers or messages.</summary>
+/// <summary>A request for tables, timers, messages or entities.</summary>
 /// <param name="context">The request.</param>
 /// <param name="groups">The groups with a typed state machine, or the one of them that the request's path names.</param>
 internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> groups)
@@ -16,6 +17,11 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
     public CancellationToken Aborted => context.RequestAborted;
 
     public IReadOnlyList<DataGroup> Groups => groups;
+
+    /// <summary>The group of entities; null if there is none, or the request's path names another group.</summary>
+    public (string Name, IEntityInspector Inspector)? Entities { get; init; }
+
+    public int Limit => GetNumber("limit", 1, DataQuery.MaxLimit) ?? new DataQuery(DataSubject.Rows).Limit;
 
     /// <summary>The group of a request that concerns one. It is never guessed, because another may be its copy.</summary>
     public DataGroup OnlyGroup => groups switch
@@ -69,7 +75,7 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
             OrderingKey = GetText("ordering-key"),
             Prefix = GetText("prefix"),
         };
-        return query with { Limit = GetNumber("limit", 1, DataQuery.MaxLimit) ?? query.Limit };
+        return query with { Limit = Limit };
     }
 
     private static int? ParseNumber(string text) =>

@@ -31,7 +31,7 @@ internal static class TableEndpoints
             listed.Add(new { group.Name, bytes, tables, timers, outbox, summary.IdempotencyKeys, summary.Requests });
         }
 
-        return new { Groups = listed };
+        return new { Groups = listed, EntityGroup = request.Entities?.Name };
     }
 
     private static async Task<object> WriteAsync(DataRequest request)

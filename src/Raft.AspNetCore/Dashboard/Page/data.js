@@ -1,6 +1,6 @@
 'use strict';
 
-// Shows a group's tables, timers and outbox. The URL holds the view, so it can be shared, and the browser's Back pages back.
+// Shows a group's tables, timers and outbox, or its entities. The URL holds the view, so it can be shared, and Back works.
 // Rows are whatever the application's users have typed, so they are set as text, never as HTML.
 const { group: _, view = 'tables', table, cursor, ...filters } = Object.fromEntries(new URLSearchParams(location.search));
 const pageSize = 25;
@@ -119,6 +119,55 @@ async function showHistory() {
     + `${reach.since ? ` of ${date(reach.since)}` : ''}; ${reach.reason}.`;
 }
 
+const payload = (text, otherwise) => {
+  if (text == null) return element('small', otherwise);
+  if (text.length <= previewLength) return element('code', text);
+  return container('details', container('summary', element('code', `${text.slice(0, previewLength)}…`)), element('pre', text));
+};
+const exactDate = time => time && new Date(time).toISOString();
+const digits = number => `${number.rawJSON ?? number}`;
+
+async function showEntities() {
+  showFilters({ match: 'Part of the ID' });
+  const { items } = await readPage('entities', 'entities');
+  showItems('Entities', items, {
+    ID: item => link(item.entity, { view: 'events', id: item.entity }),
+    'Highest number': item => digits(item.highest),
+    'Deleted up to': item => item.deletedTo ? digits(item.deletedTo) : null,
+    Snapshots: item => link('Snapshots', { view: 'snapshots', id: item.entity }),
+  });
+}
+
+async function showEvents() {
+  showFilters({ id: 'Entity', match: 'Text to find' });
+  const { items } = await readPage('entities/events', 'events');
+  showItems(filters.id ? `Events of ${filters.id}` : 'Events', items, {
+    Entity: item => filters.id ? null : link(item.entity, { view: 'events', id: item.entity }),
+    Number: item => [digits(item.number), element('small', `offset ${digits(item.offset)}`)],
+    Time: item => exactDate(item.time),
+    Tags: item => item.tags.join(', ') || null,
+    Manifest: item => [...new Set([item.manifest, item.adapterManifest])].filter(Boolean).join(', ') || null,
+    Payload: item => payload(item.payload, `${bytes(item.bytes)} of serializer ${item.serializer}`),
+  });
+}
+
+async function showSnapshots() {
+  const { items } = await readPage('entities/snapshots', 'snapshots');
+  showItems(`Snapshots of ${filters.id}`, items, {
+    Number: item => digits(item.number),
+    Time: item => exactDate(item.time),
+    Manifest: item => item.manifest || null,
+    Payload: item => payload(item.payload, `${item.parts} parts of serializer ${item.serializer}`),
+  });
+}
+
+async function showEntityGroup() {
+  const links = [link('Entities', { view: 'entities' }), link('Events', { view: 'events' })];
+  links[view === 'events' ? 1 : 0].ariaCurrent = 'page';
+  find('views').replaceChildren(...links);
+  await ({ events: showEvents, snapshots: showSnapshots }[view] ?? showEntities)();
+}
+
 function actionButton(text, action) {
   const button = element('button', text, { class: text.startsWith('Drop') ? 'bad' : '' });
   button.addEventListener('click', async () => {
@@ -214,14 +263,16 @@ async function load() {
   const views = { rows: showRows, history: showHistory, timers: showEffects, outbox: showEffects, requests: showRequests };
   try {
     // Only the named group is asked, so that another one's outage does not hide it.
-    const { groups } = await request('GET', '/tables');
+    const { groups, entityGroup } = await request('GET', '/tables');
+    if (entityGroup) groups.push({ name: entityGroup, hasEntities: true });
     group = groups[0];
-    if (!group) throw new Error('No group with a TypedStateMachine<TState> was found, so there are no tables.');
+    if (!group) throw new Error('No group with a TypedStateMachine<TState> or with entities was found, so there is no data.');
     find('group').textContent = group.name;
     find('groups').replaceChildren(...groupName
       ? [element('a', 'All groups', { href: '?' })]
       : groups.slice(1).map(other => link(other.name, { group: other.name })));
     find('main').hidden = false;
+    if (group.hasEntities) return await showEntityGroup();
     showViews();
     await (views[view] ?? showTables)();
   } catch (error) {
