@@ -70,7 +70,7 @@ public sealed class ArchiveCommandTests : IDisposable
         await Poll.UntilPassedAsync(async () =>
             Assert.Contains("archive start-empty", (await HostCommands.RunAsync(_environment, "status")).Output));
 
-        Assert.Contains("of another cluster", await RunAsync("archive", "list"));
+        Assert.Contains("(open)", await RunAsync("archive", "list"));
         await RefuseAsync("--yes", "archive", "start-empty");
         Assert.Equal("shelf: started\n", await RunAsync("archive", "start-empty", "--yes"));
         Assert.Equal("no group was waiting\n", await RunAsync("archive", "start-empty", "--yes"));
@@ -97,7 +97,7 @@ public sealed class ArchiveCommandTests : IDisposable
         await shelf.ApplyAsync(new Shelf.Add(Item, 4));
 
         await RefuseAsync("already serve", "archive", "restore", "--latest", "--yes");
-        await RefuseAsync("already serves", "archive", "restore", "--time", before, "--yes");
+        await RefuseAsync("--timeline", "archive", "restore", "--time", before, "--yes");
 
         Assert.Equal(7, await shelf.ReadAsync(new Shelf.Count(Item)));
     }

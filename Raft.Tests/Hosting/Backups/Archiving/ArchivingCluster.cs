@@ -98,13 +98,12 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     {
         await StopAsync();
         string[] disks = [.. Enumerable.Range(0, size).Select(server => _directory[$"n{server}"])];
-        var files = disks.SelectMany(static disk => Directory.GetFiles(disk, "*", SearchOption.AllDirectories))
-            .ToDictionary(static path => path, File.ReadAllBytes);
+        var files = ListFiles().ToDictionary(static path => path, File.ReadAllBytes);
         Start();
         return async () =>
         {
             await StopAsync();
-            Array.ForEach(disks, static disk => Directory.Delete(disk, recursive: true));
+            ListFiles().ForEach(File.Delete);
             foreach (var (path, content) in files)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);
@@ -113,6 +112,13 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
 
             Start();
         };
+
+        // A snapshot of a volume also keeps the creation time of this file, by which a server recognizes copied files.
+        List<string> ListFiles() =>
+        [
+            .. disks.SelectMany(static disk => Directory.GetFiles(disk, "*", SearchOption.AllDirectories))
+                .Where(static path => Path.GetFileName(path) != "origin"),
+        ];
     }
 
     /// <summary>Makes every call of the store fail, until the result is called.</summary>
@@ -181,6 +187,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     /// <summary>Waits until the group's timeline has a base, and returns its name.</summary>
     public async Task<string> FindTimelineAsync()
     {
+        await Client.RequestAsync<Applied>(new ApplyBarrier());
         await WaitAsync(async () => (await StatusAsync()).Archive?.RestorableTo is not null);
         return (await StatusAsync()).Archive!.Timeline!;
     }

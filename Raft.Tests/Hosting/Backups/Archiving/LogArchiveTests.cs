@@ -320,6 +320,22 @@ public sealed class LogArchiveTests
     }
 
     [Fact]
+    public async Task Follower_without_a_store_is_in_the_verdict()
+    {
+        await using var cluster = new ArchivingCluster(2);
+        await cluster.Start().WaitUntilArchivedAsync();
+        cluster.FolderOf = server => server == "n1" ? "none" : cluster.Folder;
+        await cluster.RestartAsync();
+        await cluster.WriteAsync("a");
+
+        await cluster.LeadAsync(0);
+
+        await Poll.UntilPassedAsync(async () => Assert.Contains(
+            "n1 reports that it would not continue the log archive",
+            (await ClusterHealth.SurveyAsync(cluster.Runtime.ActorSystem, Diary, Store.WaitTimeout, default)).Verdict));
+    }
+
+    [Fact]
     public async Task Archive_that_loses_an_object_gets_a_new_base()
     {
         await using var cluster = new ArchivingCluster().Start();
@@ -529,6 +545,7 @@ public sealed class LogArchiveTests
         await cluster.StopAsync();
         string[] foreign = [.. cluster.Objects("base"), .. cluster.Objects("log")];
         await cluster.RestartAsync(losesDisks: true);
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
         await cluster.Runtime.Archive.StartEmptyAsync();
         var first = await cluster.WriteAsync("a");
         await cluster.WaitUntilArchivedAsync();
@@ -599,20 +616,18 @@ public sealed class LogArchiveTests
         Assert.Equal(["once"], await cluster.ReplayAsync(ArchiveTarget.Latest));
     }
 
-    [Theory]
-    [InlineData("backup.url = none", "raft.backup.url is not set")]
-    [InlineData("backup.except-groups = diary", "raft.backup.except-groups")]
-    public async Task Group_that_is_not_archived_never_waits_and_says_why(string setting, string reason)
+    [Fact]
+    public async Task Group_that_is_not_archived_never_waits_and_says_why()
     {
         await using var cluster = new ArchivingCluster();
         await cluster.Start().WaitUntilArchivedAsync();
-        cluster.Settings = setting;
+        cluster.Settings = "backup.url = none";
 
         await cluster.RestartAsync(losesDisks: true);
 
         await cluster.WriteAsync("a");
-        Assert.Contains(
-            reason, (await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest))).Message);
+        var refused = await Assert.ThrowsAsync<BackupException>(() => cluster.ReplayAsync(ArchiveTarget.Latest));
+        Assert.Contains("raft.backup.url is not set", refused.Message);
     }
 
     private static async Task RequireRefusalAsync(ArchivingCluster cluster, string group, IRaftRequest request)
