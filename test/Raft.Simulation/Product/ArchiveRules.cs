@@ -69,6 +69,11 @@ internal sealed class ArchiveRules(Service service, ArchiveSettings settings)
         {
             Cluster.Report($"an entry was archived before it was committed; {key}");
         }
+
+        if (!service.Archiving!.HasHadCopy && stored.Timeline != Timeline.Create(stored.Timeline.Group, stored.Last.Term, 0))
+        {
+            Cluster.Report($"false alarm: a leader has left its timeline, although the cluster has no copy; {key}");
+        }
     }
 
     /// <summary>Judges a deletion that a cluster is about to send.</summary>

@@ -109,6 +109,19 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     /// <summary>Records that the operator restores the group, or lets it start empty.</summary>
     public void AllowOpening() => _mustWait = false;
 
+    /// <summary>Runs an erasure, which must leave the entries before it in the archive.</summary>
+    public async Task EraseAsync(Func<Task> erase)
+    {
+        var before = service.Group.Leader?.Node;
+        await erase();
+        if (before is { Configuration.IsAwaitingRestore: false } leader && History.Of(leader) is var history
+            && history == CurrentHistory && leader.Term == service.Group.Leader?.Node?.Term
+            && !(await ListEndsAsync()).Exists(end => history.Has(end.Timeline) && end.Last.Index >= leader.LastApplied))
+        {
+            Cluster.Report($"an erasure has compacted entries that the archive lacks; {service.Name} {leader.LastApplied}");
+        }
+    }
+
     public void StartChecks()
     {
         Cluster.Spawn(WatchAsync);
@@ -380,10 +393,12 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             "no base of it", "no base in a timeline", "can restore only up to", "several open timelines", "timelines are closed",
             "no leader has confirmed",
         ];
+        var isFinal = target == ArchiveTarget.Latest && !_isRestoringLoss;
         return Mentions(ofBucket)
             || (Settings.BaseInterval < TimeSpan.FromMinutes(1) && Mentions(ofRetention))
             || (_isRestoringLoss && target == ArchiveTarget.Latest && Mentions(ofLoss))
             || (target.Time is not null && Mentions("does not cover"))
+            || (Cluster.Bucket.HasDamagedObject && !isFinal && Mentions("cannot be used"))
             || (Cluster.Clocks.HaveStepped && Mentions("could mean any index"))
             || (HasHadCopy && target != ArchiveTarget.Latest && Mentions("two copies of the cluster"));
 
@@ -402,7 +417,13 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         var mustWait = _mustWait;
         await Cluster.UntilAsync(() => service.Group.Leader is not null);
         await Cluster.DelayAsync(OperatorDelay);
+        var wasAmbiguous = (await ListEndsAsync()).Count(static end => end.IsOpen) > 1;
         var latest = mustWait ? await TryExportAsync(ArchiveTarget.Latest, Cluster.Bucket.Truth) : null;
+        if (latest is not null && wasAmbiguous)
+        {
+            Cluster.Report($"a restore has chosen among several open timelines; {service.Name}");
+        }
+
         foreach (var key in latest is null ? [] : service.Keys)
         {
             key.Observe(latest!.Lists[key], claimedAt ?? TimeSpan.Zero, "the archive of a lost cluster");

@@ -44,10 +44,12 @@ internal static class RoutineActions
         var service = run.Pick(run.Cluster.Services)!;
         var client = new BackupClient([service.Backup]);
         run.Begin(service.Name);
-        if (await run.Cluster.TryAsync(client.EraseDeletedAsync(new() { RetryTimeout = 2 * Timeout })))
+        if (await run.Cluster.TryAsync(service.Archiving?.EraseAsync(RequestAsync) ?? RequestAsync()))
         {
             run.Cluster.Coverage.Count("erased");
         }
+
+        Task RequestAsync() => client.EraseDeletedAsync(new() { RetryTimeout = 2 * Timeout });
     }
 
     /// <summary>Sends a command at which every replica stops, and skips it.</summary>

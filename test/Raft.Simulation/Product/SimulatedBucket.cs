@@ -4,7 +4,9 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
-/// <summary>An object store that fails, delays, loses responses, and stores objects long after reporting a failure.</summary>
+/// <summary>
+/// An object store that fails, delays, loses responses, truncates objects, and stores objects long after reporting a failure.
+/// </summary>
 internal sealed class SimulatedBucket(SimulatedCluster cluster)
 {
     private readonly SortedDictionary<string, byte[]> _objects = new(StringComparer.Ordinal);
@@ -14,6 +16,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     /// <summary>The objects as they are, at once and without faults.</summary>
     public IObjectStore Truth => new Connection(this, isAlive: null);
 
+    public bool HasDamagedObject { get; private set; }
+
     public IEnumerable<string> Keys => _objects.Keys;
 
     public static async Task FailAsync(StepRun run)
@@ -21,6 +25,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         var bucket = run.Cluster.Bucket;
         var delay = TimeSpan.FromMilliseconds(run.Random.Pick(0, 0, 300, 3000));
         var faults = new Faults(run.Random.Pick(0, 0.2, 1, 1), delay, OnlyWrites: run.Random.Chance(0.3));
+        faults = faults with { TruncationRate = run.Random.Pick(0, 0, 0.1) };
         run.Begin(faults.ToString());
         bucket._faults = faults;
         await run.WaitAsync();
@@ -33,6 +38,17 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     /// <summary>Returns a process's client. A dead process's calls never return, but those on their way arrive.</summary>
     public IObjectStore Connect(Func<bool> isAlive, Action<string> onPut, Action<string> onDelete) =>
         new Connection(this, isAlive) { OnPut = onPut, OnDelete = onDelete };
+
+    private byte[] MayTruncate(byte[] content)
+    {
+        if (cluster.IsHealed || content.Length == 0 || !_random.Chance(_faults.TruncationRate))
+        {
+            return content;
+        }
+
+        HasDamagedObject = true;
+        return content[.._random.Next(content.Length)];
+    }
 
     /// <summary>Carries a call to the bucket, and its response back.</summary>
     private async Task CallAsync(Action effect, bool isWrite, Func<bool> isAlive, CancellationToken cancellationToken)
@@ -60,7 +76,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         Task StallIfDeadAsync() => isAlive() ? Task.CompletedTask : new TaskCompletionSource().Task.WaitAsync(cancellationToken);
     }
 
-    private sealed record Faults(double FailureRate, TimeSpan MaxDelay, bool OnlyWrites);
+    private sealed record Faults(double FailureRate, TimeSpan MaxDelay, bool OnlyWrites, double TruncationRate = 0);
 
     private sealed class Connection(SimulatedBucket bucket, Func<bool>? isAlive) : IObjectStore
     {
@@ -74,7 +90,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         {
             using var content = new MemoryStream();
             await write(content);
-            var bytes = content.ToArray();
+            var bytes = bucket.MayTruncate(content.ToArray());
             OnPut?.Invoke(key);
             await CallAsync(() => bucket._objects[key] = bytes, isWrite: true, cancellationToken);
         }

@@ -465,6 +465,12 @@ internal static class Samples
             new LogEntry(130, 300, EntryKind.StartCheck, IntegrityFormat.Encode(new CheckStart(true, default)), default, 1),
             new LogEntry(131, 300, EntryKind.CheckResult, IntegrityFormat.Encode(Check), default, 2),
         ])),
+        ("EntriesAppended/clock-offset", new EntriesAppended(
+        [
+            new LogEntry(130, 300, EntryKind.Noop, EncodedPayload.None, default, 1),
+            new LogEntry(131, 300, EntryKind.Barrier, EncodedPayload.None, default, 2) { ClockOffset = 0 },
+            new LogEntry(132, 300, EntryKind.Barrier, EncodedPayload.None, default, 3) { ClockOffset = -30_000 },
+        ])),
         ("Apply/traced", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { TraceParent = Cause }),
         ("AppendEntries/traced", new AppendEntries(Identified, 17, 126, 4, Entries, 125) { TraceParent = Cause }),
         ("Apply/minimum-version", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { MinimumVersion = 300 }),
@@ -472,7 +478,7 @@ internal static class Samples
             new EntriesAppended(
                 [new LogEntry(9, 1, EntryKind.Configuration, ConfigurationCodec.Encode(VersionedServers), default, 0)])),
         ("SnapshotCompleted/version", new SnapshotCompleted(
-            [new StoredSnapshot(new SnapshotDescriptor(130, 300, VersionedServers, 130, 65_541, 0xE306_9283), 3, 2, 65_536)],
+            [new StoredSnapshot(new SnapshotDescriptor(130, 300, VersionedServers, 130, 9, 7) { Timestamp = 5000 }, 3, 2, 65_536)],
             false, 300, new ServerId("n2"))
         {
             Journal = Journal,

@@ -25,7 +25,7 @@ public sealed class ObjectCodecTests
         foreach (var damaged in flipped.Concat(cut).Append([.. encoded, 0]).Append([.. encoded, .. encoded]))
         {
             var failure = await Assert.ThrowsAsync<InvalidDataException>(() => DecodeAsync(CodecOf(key), damaged));
-            Assert.False(ObjectCodec.IsKeyMismatch(failure), failure.Message);
+            Assert.DoesNotContain("encrypted with the key of ID", failure.Message);
         }
     }
 
@@ -72,7 +72,6 @@ public sealed class ObjectCodecTests
         var failure = await Record.ExceptionAsync(
             async () => Assert.Equal(Text, await DecodeAsync(CodecOf(reader, allowsUnencrypted), encoded)));
 
-        Assert.Equal(error is not null, failure is not null && ObjectCodec.IsKeyMismatch(failure));
         Assert.True(error is null ? failure is null : failure!.Message.Contains(error, StringComparison.Ordinal), $"{failure}");
     }
 

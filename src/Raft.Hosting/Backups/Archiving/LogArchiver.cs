@@ -337,7 +337,7 @@ internal sealed class LogArchiver
                 _group.Name, _group.Store.Location);
         }
 
-        return new SegmentWriter(_group.FolderOf(timeline), log.LastApplied, previous: default);
+        return SegmentWriter.BeginPeriod(_group.FolderOf(timeline), log);
     }
 
     private SegmentWriter SkipGap(SegmentWriter writer, AppliedEntries log)
@@ -346,7 +346,7 @@ internal sealed class LogArchiver
             "The log archive of {Group} has a gap after index {Index}, because the log was compacted before it could be "
             + "archived. It continues with a new base",
             _group.Name, writer.LastIndex);
-        return new SegmentWriter(writer.Folder, log.LastApplied, previous: default);
+        return SegmentWriter.BeginPeriod(writer.Folder, log);
     }
 
     private void Lead(SegmentWriter writer, AppliedEntries log, TimelineCoverage? inherited = null)
@@ -511,6 +511,10 @@ internal sealed class LogArchiver
         public StoredSegment? Last => _last;
 
         public long LastIndex => _last?.Last.Index ?? startIndex;
+
+        /// <summary>Starts with the last applied entry. The base may end there, and only a segment has its real time.</summary>
+        public static SegmentWriter BeginPeriod(TimelineFolder folder, AppliedEntries log) =>
+            new(folder, Math.Max(log.LastApplied - 1, log.Compacted.Index), previous: default);
 
         public async Task WriteAsync(AppliedEntries log, CancellationToken stopping) =>
             _last = await folder.WriteAsync(ArchiveSegment.Cut(_last?.Last ?? previous, log), stopping).ConfigureAwait(false);

@@ -28,19 +28,9 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
 
     public bool Encrypts => !keys.IsEmpty;
 
-    /// <summary>The ID of the key that encrypts; null if there is none.</summary>
-    public string? KeyId => KeyIds.FirstOrDefault();
-
     private IEnumerable<string> KeyIds => keys.Ids.Select(static id => $"{id:x16}");
 
     private static ReadOnlySpan<byte> Magic => "RAFTZSTD\u0001"u8;
-
-    /// <summary>Returns whether a read failed because of the reader's keys, so that the object itself may be intact.</summary>
-    public static bool IsKeyMismatch(Exception failure) =>
-        failure is InvalidDataException && failure.GetBaseException() is KeyNotFoundException;
-
-    /// <summary>Returns whether this codec reads the objects of a codec with that <see cref="KeyId"/>.</summary>
-    public bool CanRead(string? keyId) => keyId is null ? !Encrypts || allowsUnencrypted : KeyIds.Contains(keyId);
 
     /// <summary>Writes an object to a stream, which stays open. If <paramref name="write"/> fails, it gets no end.</summary>
     public async Task EncodeAsync(Stream output, Func<Stream, Task> write, CancellationToken cancellationToken)
@@ -72,8 +62,6 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
     /// </summary>
     public Stream DecodeBackup(Stream input) => new Decoder(this, input, isBackup: true);
 
-    private static InvalidDataException KeyMismatch(string message) => new(message, new KeyNotFoundException(message));
-
     private static InvalidDataException Damaged(long offset) =>
         new($"the data is damaged or was altered, in the chunk at byte {offset}; use another copy");
 
@@ -81,7 +69,7 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
     {
         if (Encrypts && !allowsUnencrypted)
         {
-            throw KeyMismatch(
+            throw new InvalidDataException(
                 "the data is not encrypted although a key is set, so anyone could have written it; if you trust it, set "
                 + "raft.backup.allow-unencrypted, or pass --allow-unencrypted to raftctl");
         }
@@ -102,7 +90,7 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
 
         var id = BinaryPrimitives.ReadUInt64BigEndian(header[IdOffset..]);
         var known = Encrypts ? $"only {string.Join(", ", KeyIds)}" : "no key";
-        return new ChunkCodec(keys.TryCreateCipher(id, header) ?? throw KeyMismatch(
+        return new ChunkCodec(keys.TryCreateCipher(id, header) ?? throw new InvalidDataException(
             $"the data is encrypted with the key of ID {id:x16}, but this process has {known}; add that key to "
             + "raft.backup.encryption-key, or pass --key-file to raftctl"));
     }
