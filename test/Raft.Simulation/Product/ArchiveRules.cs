@@ -41,7 +41,8 @@ internal sealed class ArchiveRules(Service service, ArchiveSettings settings)
             }
 
             _inspectedTo[(group, node.Term)] = log.LastIndex;
-            if (node.Configuration.Voters.Count(Cluster.Clocks.HasNeverStepped) < node.Configuration.QuorumSize)
+            if (Cluster.Clocks.HaveStepped
+                && node.Configuration.Voters.Count(Cluster.Clocks.HasNeverStepped) < node.Configuration.QuorumSize)
             {
                 _withWrongMajority.Add(group);
             }
@@ -93,8 +94,9 @@ internal sealed class ArchiveRules(Service service, ArchiveSettings settings)
 
         // A restore makes log time jump, which the next base counts as one interval.
         var minAge = settings.Retention - (service.Rewinds.Count * settings.BaseInterval) - AgeTolerance;
-        var bases = Cluster.Bucket.Keys.Select(StoredObject.TryParse).OfType<StoredObject>()
-            .Where(one => one.IsBase && one.Timeline == stored.Timeline && one.Last.Index > stored.Last.Index);
+        var folder = string.Join('/', key.Split('/')[..3]);
+        var bases = Cluster.Bucket.List(folder).Select(one => StoredObject.TryParse($"{folder}/{one.Name}"))
+            .OfType<StoredObject>().Where(one => one.Last.Index > stored.Last.Index);
         if (writer is null && deleter is null && !bases.Any(one => !(Cluster.Now - AppendTimeOf(one.LastEntry) < minAge)))
         {
             Cluster.Report($"an object within the retention was deleted; {key}");

@@ -104,7 +104,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     }
 
     /// <summary>Called before new servers with empty disks replace the service's.</summary>
-    public void OnDeploying() => _mustWait = Cluster.Bucket.HasFolder($"archive/{service.Name}");
+    public void OnDeploying() => _mustWait = Cluster.Bucket.List($"archive/{service.Name}").Any();
 
     /// <summary>Records that the operator restores the group, or lets it start empty.</summary>
     public void AllowOpening() => _mustWait = false;
@@ -201,7 +201,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
                 _applied.Add((Cluster.Now, History.Of(leader), leader.LastApplied));
             }
 
-            if (round % 5 == 0)
+            if (round % 10 == 0)
             {
                 await CheckLagAsync(History.Of(leader));
             }

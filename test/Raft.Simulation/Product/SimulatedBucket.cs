@@ -9,7 +9,8 @@ namespace Raft.Simulation.Product;
 /// </summary>
 internal sealed class SimulatedBucket(SimulatedCluster cluster)
 {
-    private readonly SortedDictionary<string, byte[]> _objects = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, byte[]> _objects = [];
+    private readonly SortedSet<string> _keys = new(StringComparer.Ordinal);
     private readonly SeededRandom _random = SeededRandom.Stream(cluster.World.Seed, "bucket");
     private Faults _faults = new(FailureRate: 0, TimeSpan.Zero, OnlyWrites: false);
 
@@ -17,8 +18,6 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     public IObjectStore Truth => new Connection(this, isAlive: null);
 
     public bool HasDamagedObject { get; private set; }
-
-    public IEnumerable<string> Keys => _objects.Keys;
 
     public static async Task FailAsync(StepRun run)
     {
@@ -33,11 +32,37 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         bucket._faults = bucket._faults == faults ? new(0, TimeSpan.Zero, OnlyWrites: false) : bucket._faults;
     }
 
-    public bool HasFolder(string folder) => _objects.Keys.Any(key => key.StartsWith($"{folder}/", StringComparison.Ordinal));
+    /// <summary>Lists the objects and folders directly in a folder.</summary>
+    public IEnumerable<ListedObject> List(string folder)
+    {
+        // '0' follows '/', so it sorts after everything in a folder.
+        var start = folder.Length + 1;
+        var from = $"{folder}/";
+        while (_keys.GetViewBetween(from, $"{folder}0").Min is { } key)
+        {
+            var end = key.IndexOf('/', start);
+            yield return end < 0
+                ? new ListedObject(key[start..], _objects[key].Length, IsFolder: false)
+                : new ListedObject(key[start..end], 0, IsFolder: true);
+            from = end < 0 ? $"{key} " : $"{key[..end]}0";
+        }
+    }
 
     /// <summary>Returns a process's client. A dead process's calls never return, but those on their way arrive.</summary>
     public IObjectStore Connect(Func<bool> isAlive, Action<string> onPut, Action<string> onDelete) =>
         new Connection(this, isAlive) { OnPut = onPut, OnDelete = onDelete };
+
+    private void Store(string key, byte[] content)
+    {
+        _objects[key] = content;
+        _keys.Add(key);
+    }
+
+    private void Remove(string key)
+    {
+        _objects.Remove(key);
+        _keys.Remove(key);
+    }
 
     private byte[] MayTruncate(byte[] content)
     {
@@ -92,7 +117,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
             await write(content);
             var bytes = bucket.MayTruncate(content.ToArray());
             OnPut?.Invoke(key);
-            await CallAsync(() => bucket._objects[key] = bytes, isWrite: true, cancellationToken);
+            await CallAsync(() => bucket.Store(key, bytes), isWrite: true, cancellationToken);
         }
 
         public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
@@ -105,23 +130,14 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         public async Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken)
         {
             ImmutableArray<ListedObject> listed = [];
-            var prefix = $"{folder}/";
-            await CallAsync(() => listed = [.. List().Distinct()], isWrite: false, cancellationToken);
+            await CallAsync(() => listed = [.. bucket.List(folder)], isWrite: false, cancellationToken);
             return listed;
-
-            IEnumerable<ListedObject> List() =>
-                from one in bucket._objects
-                where one.Key.StartsWith(prefix, StringComparison.Ordinal)
-                let end = one.Key.IndexOf('/', prefix.Length)
-                select end < 0
-                    ? new ListedObject(one.Key[prefix.Length..], one.Value.Length, IsFolder: false)
-                    : new ListedObject(one.Key[prefix.Length..end], 0, IsFolder: true);
         }
 
         public Task DeleteAsync(string key, CancellationToken cancellationToken)
         {
             OnDelete?.Invoke(key);
-            return CallAsync(() => bucket._objects.Remove(key), isWrite: true, cancellationToken);
+            return CallAsync(() => bucket.Remove(key), isWrite: true, cancellationToken);
         }
 
         public void Dispose()
