@@ -23,7 +23,7 @@ internal static class SnippetCompiler
     private static readonly string[] IntroductoryPages = ["README.md", "docs/guide/state-machines.md"];
 
     // The previews' opt-in, and what a fragment leaves unused.
-    private static readonly string[] Tolerated = ["RAFT002", "CS0219", "CS0649", "CS1701", "CS1998", "CS9113"];
+    private static readonly string[] Tolerated = ["CS0219", "CS0649", "CS1701", "CS1998", "CS9113"];
 
     private static readonly List<MetadataReference> References = FindReferences();
 

@@ -42,14 +42,20 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
     public WebApplication Build(
         IReadOnlyList<Branch> all,
         string hocon = "raft {}",
-        Action<AkkaConfigurationBuilder>? beforeAccounts = null)
+        Action<AkkaConfigurationBuilder>? beforeAccounts = null,
+        SqlFile? sql = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls(Http.ToString());
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
 
-        // This call replaces a database.
-        builder.Services.AddRaft(raft => raft.AddHocon(RaftSettings(all)).AddHocon(hocon).AddPersistence());
+        builder.Services.AddHealthChecks();
+        if (sql is null)
+        {
+            // This call replaces a database.
+            builder.Services.AddRaft(raft => raft.AddHocon(RaftSettings(all)).AddHocon(hocon).AddPersistence());
+        }
+
         builder.Services.AddAkka("bank", akka =>
         {
             akka.ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLoggerFactory())
@@ -59,6 +65,11 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
                 {
                     SeedNodes = [.. all.Select(static one => $"akka.tcp://bank@{one.Host}:{one.ClusterPort}")],
                 });
+            if (sql is not null)
+            {
+                akka.AddHocon(sql.AsDefault, HoconAddMode.Prepend);
+            }
+
             beforeAccounts?.Invoke(akka);
             akka.WithShardRegion<Account>(
                 "accounts",

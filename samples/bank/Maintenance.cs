@@ -1,5 +1,4 @@
 using Akka.Hosting;
-using Akka.Persistence.Sql;
 using Microsoft.Extensions.Hosting;
 using Raft.Backups;
 using Raft.Hosting;
@@ -15,9 +14,11 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 {
     public const string Usage = """
         bank 1|2|3 backup FILE   writes a backup of the running bank.
-        bank 1|2|3 server        runs only this branch's server. Run all three before the next command.
-        bank 1|2|3 restore FILE  fills new servers from a backup.
-        bank 1|2|3 import FILE   runs this branch, after moving in from a SQLite file of Akka.Persistence.Sql.
+        bank 1|2|3 server        runs only this branch's server. Run all three before the next two commands.
+        bank 1|2|3 restore FILE  replaces the servers' data with a backup.
+        bank 1|2|3 export FILE   copies the servers' data into a new SQLite file of Akka.Persistence.Sql.
+        bank 1|2|3 sql FILE      runs this branch on such a file, without Raft.
+        bank 1|2|3 import FILE   runs this branch, after moving in from such a file.
         To back up or restore from another machine than the branch's, set BANK_CLIENT_HOST to that machine's address.
         """;
 
@@ -32,6 +33,8 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
                 ["backup", var file] => await ReportAsync(backups => backups.WriteAsync(file)),
                 ["restore", var file] => await RestoreAsync(file),
                 ["import", var file] => await ImportAsync(file),
+                ["export", var file] => await ExportAsync(file),
+                ["sql", var file] => await RunOnSqlAsync(file),
                 _ => Fail(Usage),
             };
         }
@@ -79,6 +82,20 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         return 0;
     }
 
+    private async Task<int> ExportAsync(string file)
+    {
+        await using var client = StartClient();
+        var report = await new SqlFile(file).ExportAsync(client, new ExportTarget());
+        Console.WriteLine($"{file} has {report.Events} events and {report.Snapshots} snapshots of {report.Entities} entities.");
+        return 0;
+    }
+
+    private async Task<int> RunOnSqlAsync(string file)
+    {
+        await here.Build(all, sql: new SqlFile(file)).RunAsync();
+        return Environment.ExitCode;
+    }
+
     private async Task<int> ImportAsync(string file)
     {
         if (!File.Exists(file))
@@ -86,12 +103,9 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
             return Fail($"{file} does not exist.");
         }
 
-        var source = $$"""{ connection-string = "Data Source={{file.Replace('\\', '/')}}", provider-name = SQLite.MS }""";
         var options = new ImportOptions { Progress = new Progress<ImportProgress>(Console.WriteLine) };
         await here.Build(all, beforeAccounts: akka => akka
-            .AddHocon($"akka.persistence.journal.sql {source}", HoconAddMode.Prepend)
-            .AddHocon($"akka.persistence.snapshot-store.sql {source}", HoconAddMode.Prepend)
-            .AddHocon(SqlPersistence.DefaultConfiguration, HoconAddMode.Append)
+            .AddHocon(new SqlFile(file).Plugins, HoconAddMode.Append)
             .WithActors(async (system, _, services) =>
             {
                 var stopping = services.GetService<IHostApplicationLifetime>().ApplicationStopping;

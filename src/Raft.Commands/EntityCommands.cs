@@ -110,7 +110,8 @@ internal sealed class EntityCommands(ServerOptions options)
         var onlyGroup = parsed.GetValue(options.Group);
         await using var archive = await BackupFiles.OpenSeekableAsync(file, parsed);
         var manifest = await BackupClient.VerifyWithAsync(codec, archive, token);
-        var group = manifest.Groups.FirstOrDefault(held => held.Part.LastOffset is not null && held.Name == (onlyGroup ?? held.Name))
+        var group = manifest.Groups
+            .FirstOrDefault(held => held.Part.LastOffset is not null && held.Name == (onlyGroup ?? held.Name))
             ?? throw new IOException($"{file} has no entities in {onlyGroup ?? "any group"}; see 'raftctl backup verify'");
         archive.Position = 0;
         await using var decoded = codec.DecodeBackup(archive);

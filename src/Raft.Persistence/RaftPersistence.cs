@@ -61,6 +61,7 @@ public static class RaftPersistence
                 ? replacement.Value.Store
                 : RaftPersistence.Get(RaftRuntime.Of(system));
             AkkaTimeouts.WarnIfTooShort(system, store.Group.Settings);
+            SqlQueryWarning.Start(system);
             return new StoreExtension(store);
         }
     }

@@ -6,7 +6,7 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Inspection;
 
-/// <summary>Describes stored data and commands for an operator. It runs no serializer, so it creates no application type.</summary>
+/// <summary>Describes stored data and commands for an operator. It runs no serializer.</summary>
 internal static class EntityViews
 {
     public static EventInfo Of(StoredEvent stored)
@@ -24,8 +24,8 @@ internal static class EntityViews
     /// <summary>Returns a command's line in <c>archive log</c>.</summary>
     public static string Describe(EntityCommand command) => command switch
     {
-        AppendEvents append => "AppendEvents "
-            + string.Join(", ", append.Writes.SelectMany(static write => write.Events.Select(data => Describe(write.Entity, data)))),
+        AppendEvents append => "AppendEvents " + string.Join(
+            ", ", append.Writes.SelectMany(static write => write.Events.Select(data => Describe(write.Entity, data)))),
         ImportEvents import => $"ImportEvents {import.Entity} up to #{import.Highest} "
             + string.Join(", ", import.Events.Select(static stored => Describe(stored.Entity, stored.Data))),
         DeleteEvents delete => $"DeleteEvents {delete.Entity} up to #{delete.To}",
@@ -38,7 +38,8 @@ internal static class EntityViews
     // Akka's default serializer has no manifest. It names the event's type in the payload.
     private static string Describe(string entity, EventData data)
     {
-        string?[] parts = [entity, $"#{data.Number}", data.SerializerManifest, data.AdapterManifest, JsonTextOf(data.Payload.Span)];
+        var json = JsonTextOf(data.Payload.Span);
+        string?[] parts = [entity, $"#{data.Number}", data.SerializerManifest, data.AdapterManifest, json];
         return string.Join(' ', parts.Where(static part => !string.IsNullOrEmpty(part))).ReplaceLineEndings(" ");
     }
 

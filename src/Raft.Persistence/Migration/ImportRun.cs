@@ -64,7 +64,7 @@ internal sealed class ImportRun
             "Import finished {Verification}: {Copied} entities copied, {Unchanged} unchanged, {WrittenOn} already in use; last "
                 + "offset {Offset}",
             _options.CopyOnly ? "without verification" : "and verified", report.Copied, report.Unchanged, report.WrittenOn,
-            ProjectionCarryOver.FormatOffset(end));
+            StoredProjection.FormatOffset(end));
         return report;
     }
 

@@ -125,14 +125,7 @@ public sealed class ImportSource
         Func<string, bool>? handles = null)
         where T : notnull
     {
-        ArgumentException.ThrowIfNullOrEmpty(persistenceId);
-        ArgumentNullException.ThrowIfNull(getOffset);
-        ArgumentNullException.ThrowIfNull(withOffset);
-        return new(Open, Includes, Projections.Add(new StoredProjection(
-            persistenceId,
-            tag,
-            handles ?? (static _ => true),
-            stored => stored is T checkpoint ? getOffset(checkpoint) : null,
-            (stored, offset) => withOffset((T)stored, offset))));
+        var projection = StoredProjection.Of(persistenceId, getOffset, withOffset);
+        return new(Open, Includes, Projections.Add(projection with { Tag = tag, Handles = handles ?? projection.Handles }));
     }
 }

@@ -1,12 +1,9 @@
-using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
-using Raft.Actors.Common;
 using Raft.Persistence.Migration;
 
 namespace Raft.Persistence;
 
 /// <summary>Imports the events and snapshots of other journals into the Raft journal. See docs/guide/entities.md.</summary>
-[Experimental(Preview.JournalImport)]
 public static class JournalImport
 {
     /// <summary>

@@ -1,10 +1,9 @@
 using Akka.Actor;
-using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Query;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Persistence.Query;
+using static Raft.Persistence.Migration.StoredProjection;
 
 namespace Raft.Persistence.Migration;
 
@@ -18,8 +17,6 @@ internal sealed class ProjectionCarryOver(
         new(application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
     private readonly EntityPayloadSerializer _snapshots =
         new(application, application.Settings.Config.GetConfig(RaftPersistence.SnapshotPlugin));
-
-    public static string FormatOffset(Offset offset) => offset is Sequence sequence ? $"{sequence.Value}" : $"{offset}";
 
     /// <summary>Throws unless the projection can be moved, or has been.</summary>
     public async Task CheckAsync()
@@ -49,12 +46,7 @@ internal sealed class ProjectionCarryOver(
                 return;
             }
 
-            var replacement = projection.WithOffset(payload, end);
-            if (projection.GetOffset(replacement) is not { } stored || FormatOffset(stored) != FormatOffset(end))
-            {
-                throw Failure($"getOffset does not return {FormatOffset(end)} for the result of withOffset. Fix one of them");
-            }
-
+            var replacement = projection.Replace(payload, end);
             var storing = snapshot is null
                 ? TryAppendAsync(replacement, state.Highest)
                 : TryReplaceAsync(writer, replacement, snapshot, state.Revision);
@@ -65,9 +57,9 @@ internal sealed class ProjectionCarryOver(
     private static long RangeOf(Offset offset) => ImportRange.Of(offset is Sequence sequence ? sequence.Value : 0);
 
     /// <summary>Returns the checkpoint to replace; null if the projection already has an offset of the target.</summary>
-    private async Task<Checkpoint?> FindUnmovedAsync()
+    private async Task<StoredOffset?> FindUnmovedAsync()
     {
-        var checkpoint = await FindCheckpointAsync().ConfigureAwait(false);
+        var checkpoint = await projection.FindOffsetAsync(application, cancellationToken).ConfigureAwait(false);
         if (RangeOf(checkpoint.Offset) == RangeOf(end))
         {
             return null;
@@ -75,36 +67,6 @@ internal sealed class ProjectionCarryOver(
 
         await RequireFullyReadAsync(checkpoint.Offset).ConfigureAwait(false);
         return checkpoint;
-    }
-
-    /// <summary>
-    /// Finds the offset that the projection would recover: the last one in the events after its newest snapshot, or else the
-    /// one in that snapshot.
-    /// </summary>
-    private async Task<Checkpoint> FindCheckpointAsync()
-    {
-        Checkpoint? newest = null;
-        var from = 1L;
-        var loading = new SnapshotClient(_group).LoadAsync(_id, SnapshotRange.All).WaitAsync(cancellationToken);
-        if (await loading.ConfigureAwait(false) is var (header, bytes))
-        {
-            Consider(_snapshots.Read(header.Serializer, header.Manifest, bytes), header);
-            from = header.Number + 1;
-        }
-
-        var pages = new PageReader(_group, NoLogger.Instance, isLive: false)
-            .HistoryAsync(_id, from, long.MaxValue, cancellationToken);
-        await foreach (var stored in pages.SelectMany(static page => page.AsEnumerable()).ConfigureAwait(false))
-        {
-            Consider(_events.Read(stored).Payload, null);
-        }
-
-        return newest ?? throw Failure(
-            "getOffset found no offset in its newest snapshot or in later events. Check the persistence "
-            + "id and the types. A projection that has stored no offset needs no carry-over");
-
-        void Consider(object payload, SnapshotHeader? snapshot) =>
-            newest = projection.GetOffset(payload) is { } offset ? new Checkpoint(payload, offset, snapshot) : newest;
     }
 
     /// <summary>
@@ -147,7 +109,5 @@ internal sealed class ProjectionCarryOver(
         return await writer.TrySaveAsync(header, bytes, revision).ConfigureAwait(false) is SnapshotsChanged;
     }
 
-    private RaftPersistenceException Failure(string reason) => new($"Failed to carry projection '{_id}' over: {reason}.");
-
-    private sealed record Checkpoint(object Payload, Offset Offset, SnapshotHeader? Snapshot);
+    private RaftPersistenceException Failure(string reason) => projection.Failure(reason);
 }

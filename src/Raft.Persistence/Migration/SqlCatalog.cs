@@ -53,7 +53,7 @@ internal sealed class SqlCatalog : IJournalCatalog
     /// </summary>
     public IReadJournal OpenQueries()
     {
-        var id = $"raft-import-{_journal.Id.Replace('.', '_')}";
+        var id = $"{SqlQueryWarning.OwnPrefix}{_journal.Id.Replace('.', '_')}";
 
         // Both is the mode of a migration to the tag table, during which only the column has the tags of all events.
         var hasTagColumn = !_journal.Config.GetString("tag-write-mode").Equals("TagTable", StringComparison.OrdinalIgnoreCase);

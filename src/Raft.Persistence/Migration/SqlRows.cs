@@ -11,13 +11,13 @@ namespace Raft.Persistence.Migration;
 internal sealed class SqlRows(ActorSystem system, SqlPlugin journal, SqlPlugin? snapshots)
 {
     public const string JournalRow = "Journal.Types.JournalRow";
-
-    private const string TagRow = "Journal.Types.JournalTagRow";
+    public const string TagRow = "Journal.Types.JournalTagRow";
+    public const string DateTimeSnapshotRow = "Snapshot.DateTimeSnapshotRow";
 
     /// <summary>Returns the name of the row type of a snapshot store.</summary>
     public static string SnapshotRowOf(SqlPlugin store) =>
         store.Config.GetString("provider-name").Contains("sqlserver", StringComparison.OrdinalIgnoreCase)
-            ? "Snapshot.DateTimeSnapshotRow"
+            ? DateTimeSnapshotRow
             : "Snapshot.LongSnapshotRow";
 
     /// <summary>Returns the first undeleted events after a sequence number; empty if there are none up to the other.</summary>

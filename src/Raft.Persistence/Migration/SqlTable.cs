@@ -38,7 +38,7 @@ internal sealed class SqlPlugin
         if (string.IsNullOrEmpty(Config.GetString("connection-string")))
         {
             throw new ArgumentException(
-                $"{id}.connection-string is empty. Set it and provider-name for the import, which does not read DataOptions.");
+                $"{id}.connection-string is empty. Set it and provider-name; an import or export does not read DataOptions.");
         }
 
         _connections = new(() => Create("Db.AkkaPersistenceDataConnectionFactory", Create($"Config.{kind}Config", Config)));
@@ -89,7 +89,23 @@ internal sealed class SqlPlugin
             Expression.Call(typeof(Queryable), method, types, source, argument);
     }
 
-    private Type TypeOf(string name) => _assembly.GetType($"{Library}.{name}") ?? throw Unsupported(name);
+    /// <summary>Runs inserts in one transaction, on a connection of its own. Disposing the connection rolls it back.</summary>
+    public T InTransaction<T>(string rowType, Func<SqlTransaction, T> insert)
+    {
+        using var connection = (IDisposable)Invoke(_connections.Value, "GetConnection");
+        var table = Invoke(connection, "GetTable", TypeOf(rowType));
+        var context = table.GetType().GetProperty("DataContext")?.GetValue(table) ?? throw Unsupported("DataContext");
+        Invoke(context, "BeginTransaction");
+        var result = insert(new SqlTransaction(this, context, table.GetType().Assembly));
+        Invoke(context, "CommitTransaction");
+        return result;
+    }
+
+    public Type TypeOf(string name) => _assembly.GetType($"{Library}.{name}") ?? throw Unsupported(name);
+
+    public NotSupportedException Unsupported(string member) => new(
+        $"{Library} {_assembly.GetName().Version} has no {member}. Use version 1.5.73 without trimming. An import can also use "
+        + $"{nameof(ImportSource)}.{nameof(ImportSource.Journal)}.");
 
     private object Create(string type, object argument) =>
         (TypeOf(type).GetConstructor([argument.GetType()]) ?? throw Unsupported($"constructor of {type}"))
@@ -101,10 +117,46 @@ internal sealed class SqlPlugin
         return (typeArguments is [] ? method : method.MakeGenericMethod(typeArguments))
             .Invoke(target, BindingFlags.DoNotWrapExceptions, null, null, null)!;
     }
+}
 
-    private NotSupportedException Unsupported(string member) => new(
-        $"{Library} {_assembly.GetName().Version} has no {member}. Use version 1.5.73 without trimming for the import, or "
-        + $"{nameof(ImportSource)}.{nameof(ImportSource.Journal)}.");
+/// <summary>An open transaction of a <see cref="SqlPlugin"/>.</summary>
+/// <param name="plugin">The plugin.</param>
+/// <param name="context">The connection of LinqToDB, through which the plugin reaches its database.</param>
+/// <param name="linqToDb">That library's assembly.</param>
+internal sealed class SqlTransaction(SqlPlugin plugin, object context, Assembly linqToDb)
+{
+    private readonly Dictionary<(string Method, string RowType), MethodInfo> _methods = [];
+
+    /// <summary>Inserts a row, and returns the number of inserted rows.</summary>
+    public int Insert(string rowType, params (string Property, object Value)[] values) => (int)Call("Insert", rowType, values);
+
+    /// <summary>Inserts a row, and returns the key that the database has assigned.</summary>
+    public long InsertWithIdentity(string rowType, params (string Property, object Value)[] values) =>
+        (long)Call("InsertWithInt64Identity", rowType, values);
+
+    private object Call(string name, string rowType, (string Property, object Value)[] values)
+    {
+        var type = plugin.TypeOf(rowType);
+        var row = Activator.CreateInstance(type);
+        foreach (var (property, value) in values)
+        {
+            (type.GetProperty(property) ?? throw plugin.Unsupported($"{rowType}.{property}")).SetValue(row, value);
+        }
+
+        if (!_methods.TryGetValue((name, rowType), out var method))
+        {
+            _methods[(name, rowType)] = method = Find(name).MakeGenericMethod(type);
+        }
+
+        object?[] arguments = [context, row, .. method.GetParameters().Skip(2).Select(static _ => Type.Missing)];
+        return method.Invoke(null, BindingFlags.DoNotWrapExceptions, null, arguments, null)!;
+    }
+
+    private MethodInfo Find(string name) => linqToDb.GetType("LinqToDB.DataExtensions")?.GetMethods()
+        .FirstOrDefault(method => method.Name == name
+            && method.GetParameters() is [_, { ParameterType.IsGenericParameter: true }, .. var others]
+            && others.All(static parameter => parameter.IsOptional))
+        ?? throw plugin.Unsupported($"LinqToDB.DataExtensions.{name}");
 }
 
 /// <summary>Reads the distinct persistence IDs in one table of a <see cref="SqlPlugin"/>.</summary>
