@@ -49,7 +49,7 @@ internal sealed class StateExports(
 
     public void StopAll() => Exporters.ToList().ForEach(replica.Actor.Stop);
 
-    private RaftFailure? FindExportObstacle(OpenExport open)
+    private Unavailable? FindExportObstacle(OpenExport open)
     {
         // An on-disk state that is ahead of the reported entry has not been verified against the log yet.
         if (condition.Fault is not null || condition.IsUnavailable)
