@@ -8,7 +8,7 @@ using Raft.Tests.Persistence.Migration;
 using Raft.Tests.Persistence.Store;
 using static Raft.Tests.Persistence.Store.Replica;
 
-namespace Raft.Tests.Persistence.Backups;
+namespace Raft.Tests.Persistence;
 
 /// <summary>Tests backup archives of a group of entities.</summary>
 public sealed class EntityBackupTests
