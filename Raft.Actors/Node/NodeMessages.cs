@@ -16,3 +16,11 @@ internal sealed record NodeExcluded(string Reason);
 
 /// <summary>Delivers reloaded settings, already validated, from the supervisor to its node.</summary>
 internal sealed record SettingsChanged(RaftSettings Settings);
+
+/// <summary>To the node: the server's files were deleted, moved or replaced.</summary>
+/// <param name="Loss">Describes a file that is gone.</param>
+internal sealed record FilesLost(string Loss)
+{
+    public string Reason => $"{Loss}, so its memory may be the last copy of the state. Do not restart it while the group has no "
+        + "leader; first save the state with 'raftctl backup create --stale' (docs/operations/troubleshooting.md, Lost files)";
+}

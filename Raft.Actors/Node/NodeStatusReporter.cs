@@ -51,7 +51,7 @@ internal sealed class NodeStatusReporter(
             ReleaseConflict = health.Release.Result?.Conflict,
             IsReleaseRefused = health.Release.IsRefused,
             DataProgress = health.Release.Result?.Progress ?? [],
-            NeedsRestart = health.StateMachine.IsBlockedAlone(state.Settings.MaxBlocked),
+            NeedsRestart = state.Safety.LostFiles is null && health.StateMachine.IsBlockedAlone(state.Settings.MaxBlocked),
             QueryDuration = health.StateMachine.QueryDuration,
             HasQueryBacklog = machine.Shared.Queries.IsDelaying && !health.StateMachine.IsBlockedAlone(state.Settings.MaxLag),
             LeaderPriority = state.Settings.LeaderPriority,

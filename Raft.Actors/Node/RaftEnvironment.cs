@@ -58,6 +58,9 @@ internal sealed record RaftEnvironment(
     /// </summary>
     public Func<(long Free, long Total)?>? MeasureDisk { get; init; }
 
+    /// <summary>Describes a file of the server that is gone, or returns null. It may block, or throw an IOException.</summary>
+    public Func<string?>? FindLostFile { get; init; }
+
     /// <summary>
     /// Whether the snapshots or the journal are in a database. Compaction then frees nothing on the server's disk: PostgreSQL
     /// is elsewhere, and SQLite keeps freed pages in its files. Only a state on disk has a reserve in that case.

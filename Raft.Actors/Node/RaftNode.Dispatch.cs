@@ -114,6 +114,9 @@ internal sealed partial class RaftNode
             case NodeTick.Retry:
                 _faults.OnRetry();
                 break;
+            case FilesLost lost:
+                OnFilesLost(lost);
+                break;
             case SettingsChanged changed:
                 OnSettingsChanged(changed.Settings);
                 break;

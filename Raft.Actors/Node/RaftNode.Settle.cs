@@ -1,3 +1,4 @@
+using Akka.Persistence;
 using Raft.Actors.Common;
 using Raft.Actors.Node.Effects;
 
@@ -24,7 +25,8 @@ internal sealed partial class RaftNode
             Apply => _leader is not null && _isFlushRequested,
             _ => false,
         };
-        var handled = base.AroundReceive(receive, message);
+        var isFailedWrite = message is WriteMessageFailure or WriteMessageRejected or WriteMessagesFailed;
+        var handled = (isFailedWrite && TryLeaveAfterFailedWrite()) || base.AroundReceive(receive, message);
         if (joinsBatch)
         {
             return handled;
@@ -133,7 +135,7 @@ internal sealed partial class RaftNode
         _machine.AssertInvariants();
     }
 
-    private bool IsParticipating => !_termination.IsStopping && _state.Safety.Violation is null;
+    private bool IsParticipating => !_termination.IsStopping && !_state.Safety.IsExcluded;
 
     /// <summary>Passes newly committed entries to the state machine and to the components that wait for them.</summary>
     /// <returns>False if the entries forced the node to restart.</returns>

@@ -69,7 +69,7 @@ internal sealed partial class RaftNode
         Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, timeout);
         _termination.IsStopping = true;
         _forwarder.Stop();
-        if (_state.Safety.Violation is null)
+        if (!_state.Safety.IsExcluded)
         {
             var wouldReplay = _snapshots.WouldReplayCommandUpTo(_machine.LastDispatched);
             TakeLastSnapshot(avoidsReplay: wouldReplay && _health.Integrity.Dispute is not null);
@@ -153,7 +153,8 @@ internal sealed partial class RaftNode
 
     private void StopIfDrained()
     {
-        if (_termination.IsStopping && _proposals.InFlight == 0 && _forwarder.Count == 0 && _state.Journal.IsEmpty
+        if (_termination.IsStopping && _proposals.InFlight == 0 && _forwarder.Count == 0
+            && (_state.Journal.IsEmpty || _state.Safety.LostFiles is not null)
             && !_isStopWaitingForRecord && !(_isStopWaitingForSnapshot && _snapshots.Pending is not null))
         {
             Context.Stop(Self);

@@ -11,6 +11,7 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Watching;
 using Raft.Actors.Storage;
+using Raft.Actors.Storage.Files;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;
@@ -39,6 +40,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private JournalRepair? _repair;
     private bool _staysUntilSystemStops;
     private bool _isShutDown;
+    private FileProbe? _fileProbe;
+    private FilesLost? _lostFiles;
+    private string? _probeFailure;
 
     // Set if a custom mailbox-type leaves the encoding of requests to this actor.
     private RequestEncoder? _encoder;
@@ -80,6 +84,11 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         WatchJournal();
         StartNode();
         StartChangesActor();
+        if (_environment.FindLostFile is { } findLoss)
+        {
+            _fileProbe = new FileProbe(findLoss);
+            Timers.StartPeriodicTimer(Tick.ProbeFiles, Tick.ProbeFiles, FileProbe.Interval);
+        }
     }
 
     /// <inheritdoc />
@@ -121,7 +130,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 _environment = _environment with { IntegrityHistory = changed.History };
                 _isolation = changed.Isolation;
                 break;
-            case NodeFailed { IsJournalDamaged: true } failed:
+            case NodeFailed { IsJournalDamaged: true } failed when _lostFiles is null:
                 _repair ??= new JournalRepair(Settings, MayBeOutvoted());
                 _health.OnFailed(failed with { Reason = $"{failed.Reason}. {_repair.Status}" });
                 break;
@@ -160,6 +169,12 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 break;
             case Tick.Restart:
                 StartNode();
+                break;
+            case Tick.ProbeFiles:
+                Self.Tell(_fileProbe!.Poll());
+                break;
+            case FileProbeResult result:
+                OnFilesProbed(result);
                 break;
             case Tick.Finish:
                 FinishShutdown();
@@ -274,7 +289,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_health.IsPermanentlyDown)
+        if (_health.IsPermanentlyDown || _lostFiles is not null)
         {
             return;
         }
@@ -283,6 +298,31 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         _logger.Warning("{Server} is down ({Reason}) and will restart in {Delay}", Settings.PersistenceId, _health.Reason, delay);
         _environment.Metrics.RecordRestart();
         Timers.StartSingleTimer(Tick.Restart, Tick.Restart, delay);
+    }
+
+    /// <summary>
+    /// Takes the node out of its group if its files are gone. It is never restarted then: a new node would discard the state in
+    /// memory, and recover from whatever is in their place.
+    /// </summary>
+    private void OnFilesProbed(FileProbeResult result)
+    {
+        if (result.Failure is { } failure && failure != _probeFailure)
+        {
+            _logger.Warning("{Server} failed to check that its files are in place: {Reason}", Settings.PersistenceId, failure);
+        }
+
+        _probeFailure = result.Failure;
+        if (result.Loss is null || _lostFiles is not null)
+        {
+            return;
+        }
+
+        _lostFiles = new FilesLost(result.Loss);
+        _logger.Error("{Server} left its group, because its files are gone: {Reason}", Settings.PersistenceId, _lostFiles.Reason);
+        _repair = null;
+        Timers.Cancel(Tick.ProbeFiles);
+        Timers.Cancel(Tick.Restart);
+        _node?.Tell(_lostFiles, Self);
     }
 
     private bool MayBeOutvoted()
@@ -352,7 +392,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
     private RaftFailure NotDoneFailure() => _isStopping
         ? new ShuttingDown(RaftOutcome.NotDone)
-        : _health.NotDone;
+        : NotDoneWhileDown();
+
+    private RaftFailure NotDoneWhileDown() => _lostFiles is null ? _health.NotDone : new Unavailable(_lostFiles.Reason);
 
     private void RefuseShutdown()
     {
@@ -386,7 +428,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     /// </summary>
     private void OnJournalTerminated()
     {
-        if (!_isStopping)
+        if (!_isStopping && _lostFiles is null)
         {
             var plugin = Settings.Journal.Plugin;
             StopForGood($"its journal actor ({plugin}) was stopped, and only a process restart creates a new one");
@@ -486,6 +528,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private enum Tick
     {
         Restart,
+        ProbeFiles,
         Finish,
     }
 }

@@ -14,6 +14,7 @@ using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
+using Raft.Actors.Transport.Tls;
 using Raft.Settings;
 
 namespace Raft;
@@ -93,6 +94,7 @@ public sealed class RaftExtension : IExtension
             RunHandlers = HandlerThread.TryRun,
             HasThreads = true,
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
+            FindLostFile = () => FilesInUse.FindLoss(Path.Combine(directory, settings.ServerId.Value)),
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
             RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),
             Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
@@ -105,6 +107,7 @@ public sealed class RaftExtension : IExtension
             WarnIfExposed();
         }
 
+        OwnCertificateCheck.Find(_system)?.AddServer(settings.Group, settings.ServerId, _system.Provider.DefaultAddress.Host!);
         var supervisor = _system.ActorOf(RaftSupervisor.Props(node), ServerPath.NameOf(settings.Group));
         _system.ActorOf(DiscoveryActor.Props(discoveryOf(supervisor)), DiscoveryActor.NameOf(settings.Group));
 

@@ -174,6 +174,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
         // Their clients get the same responses as for the messages that are still in the mailbox.
         _held.TakeAll().ForEach(message =>
             Context.System.EventStream.Publish(new Akka.Event.DeadLetter(message, Context.Parent, Self)));
+        _state.StopWatchingFiles();
         _state.Layer?.Dispose();
         _queries.RefuseWaiting();
         using (_state.Disk)

@@ -19,6 +19,7 @@ internal sealed class DirectoryStorage : GroupStorage
     private readonly ISnapshotFiles _snapshots;
 
     private CreatedFileTracker? _createdFiles;
+    private IDisposable[] _watches = [];
 
     private DirectoryStorage(
         RaftStorageSettings settings,
@@ -79,6 +80,10 @@ internal sealed class DirectoryStorage : GroupStorage
                 storage._journal.PrepareForWriting();
                 storage._snapshots.PrepareForWriting();
                 origin.RecordUnlessDiskIsFull();
+
+                // Segment files come and go, so their journal watches them.
+                string[] databaseFiles = storage.UsesDatabase ? [JournalDirectory.DatabaseFileName, SnapshotDatabase] : [];
+                storage._watches = Array.ConvertAll(databaseFiles, name => FilesInUse.Add(Path.Combine(directory, name)));
                 return storage;
             }
             catch
@@ -180,6 +185,7 @@ internal sealed class DirectoryStorage : GroupStorage
 
     public override void Dispose()
     {
+        Array.ForEach(_watches, static watch => watch.Dispose());
         _journal.Dispose();
         _snapshots.Dispose();
         _createdFiles?.ApplyOwner();

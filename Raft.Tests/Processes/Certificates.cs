@@ -14,6 +14,9 @@ public enum CertificateFault
     NotYetValid,
     SelfSigned,
     WrongName,
+    NoClientUsage,
+    NoServerUsage,
+    OutlivesAuthority,
 }
 
 /// <summary>A test's private certificate authority (CA), which issues server certificates.</summary>
@@ -109,12 +112,19 @@ internal sealed class Certificates : IDisposable
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyEncipherment, critical: true));
-        request.CertificateExtensions.Add(
-            new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2")], critical: false));
+        var (asServer, asClient) = (new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2"));
+        OidCollection usages = fault switch
+        {
+            CertificateFault.NoClientUsage => [asServer],
+            CertificateFault.NoServerUsage => [asClient],
+            _ => [asServer, asClient],
+        };
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, critical: false));
         var end = fault switch
         {
             CertificateFault.Expired => DateTimeOffset.UtcNow.AddMinutes(-5),
             CertificateFault.ExpiresSoon => DateTimeOffset.UtcNow.AddDays(3),
+            CertificateFault.OutlivesAuthority => NotBefore.AddDays(1000),
             _ => NotBefore.AddDays(90),
         };
         var begin = fault == CertificateFault.NotYetValid ? DateTimeOffset.UtcNow.AddDays(1) : NotBefore;

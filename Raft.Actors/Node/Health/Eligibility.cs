@@ -45,7 +45,7 @@ internal enum Impairments
 {
     None = 0,
 
-    /// <summary>A leader has contradicted a committed entry, or two servers have led one term.</summary>
+    /// <summary>A leader has contradicted a committed entry, two servers have led one term, or the files are gone.</summary>
     SafetyBroken = 1 << 0,
 
     /// <summary>The group was recovered by force without this server.</summary>

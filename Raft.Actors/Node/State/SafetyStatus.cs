@@ -16,6 +16,12 @@ internal sealed class SafetyStatus
     /// </summary>
     public string? Contradiction { get; private set; }
 
+    /// <summary>Describes the loss of the files that hold what this server has acknowledged; null if it has them.</summary>
+    public string? LostFiles { get; private set; }
+
+    /// <summary>Whether the server has left its group, and must neither acknowledge nor store anything.</summary>
+    public bool IsExcluded => Violation is not null || LostFiles is not null;
+
     /// <summary>The last entry when an operator readmitted the server, and so gave up what the group lacks of its log.</summary>
     public (long Term, long Index)? ReadmittedAt { get; private set; }
 
@@ -24,6 +30,11 @@ internal sealed class SafetyStatus
     {
         get
         {
+            if (LostFiles is not null)
+            {
+                return LostFiles;
+            }
+
             if (Violation is { } broken)
             {
                 return $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until "
@@ -42,6 +53,8 @@ internal sealed class SafetyStatus
 
     /// <summary>Records a safety violation.</summary>
     public void RecordViolation(string reason) => Violation = reason;
+
+    public void RecordLostFiles(string reason) => LostFiles = reason;
 
     /// <summary>Clears the violation after an operator has readmitted the server.</summary>
     public void ClearViolation(long lastLogTerm, long lastLogIndex)

@@ -1,5 +1,6 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Transport.Peers;
+using Raft.Actors.Transport.Tls;
 using Raft.Settings;
 
 namespace Raft.Actors.Servers.Health;
@@ -18,6 +19,9 @@ internal sealed class ServerHealth(ActorSystem system, string group)
 
     /// <inheritdoc cref="AdditionalHealthChecks.Advice"/>
     public IReadOnlyDictionary<HealthCheckKind, string> Advice => Registry.Advice;
+
+    /// <inheritdoc cref="LocalCertificate.Problem"/>
+    public string? CertificateProblem => OwnCertificateCheck.Find(system)?.Certificate?.Problem;
 
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
 
@@ -109,8 +113,8 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     public (long Free, long Total)? GetDiskSpace()
     {
         // With PostgreSQL or another journal plugin, only a state on disk is local, and only such a state has a reserve.
-        var isJournalLocal = _storage.Value.Provider != StorageProvider.Postgres && Directory.Exists(_storage.Value.Directory);
-        if (!isJournalLocal && ReserveBytes == 0)
+        var isJournalLocal = _storage.Value.Provider != StorageProvider.Postgres;
+        if ((!isJournalLocal && ReserveBytes == 0) || !Directory.Exists(_storage.Value.Directory))
         {
             return null;
         }

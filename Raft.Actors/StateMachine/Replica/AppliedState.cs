@@ -12,6 +12,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 {
     private StateReplacement? _replacement;
     private bool _isCommitDue;
+    private IDisposable? _stateWatch;
     private long _lastSkip;
     private long _loads;
     private TimeSpan _applyTime;
@@ -142,10 +143,18 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public void OpenLayer() => Layer = replica.Layer?.Create(replica, condition, this);
 
-    public void UseDisk(IDurableStateMachine disk) => Disk = disk;
+    public void UseDisk(IDurableStateMachine disk)
+    {
+        Disk = disk;
+        StopWatchingFiles();
+        _stateWatch = replica.Files.WatchState();
+    }
+
+    public void StopWatchingFiles() => _stateWatch?.Dispose();
 
     public void CloseDisk()
     {
+        StopWatchingFiles();
         Disk!.Dispose();
         Disk = null;
         RestoreFailure = null;

@@ -69,6 +69,9 @@ internal interface IReplicaFiles
     /// <summary>Deletes the quarantined state.</summary>
     void DeleteQuarantine();
 
+    /// <summary>Watches the directory of a state on disk for as long as it is open. Returns null if it cannot be lost.</summary>
+    IDisposable? WatchState() => null;
+
     /// <summary>Verifies that deleting journal events and snapshots also removes their bytes.</summary>
     /// <exception cref="NotSupportedException">They are in a database.</exception>
     void RequireErasable();

@@ -107,6 +107,8 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
         return fileSystem.DirectoryExists(state) && fileSystem.GetSize(state) > 0;
     }
 
+    public IDisposable? WatchState() => fileSystem.Watch(Path.Combine(directory, StateName));
+
     public bool IsCreatingState() => fileSystem.FileExists(CreatingPath);
 
     public void SetCreatingState(bool isCreating)

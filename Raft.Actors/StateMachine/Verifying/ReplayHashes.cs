@@ -11,7 +11,7 @@ internal sealed class ReplayHashes(
     private (IActorRef Reader, RecordedHash Position, StateHasher Hasher)? _stop;
     private bool _hasRecordedBacklog;
 
-    /// <summary>Returns false, and stops the state machine, if the state differs from the recorded one or fails to hash.</summary>
+    /// <summary>Returns false, and stops the state machine, if the state has another hash or fails to hash.</summary>
     public bool TryVerify(RecordedHash expected)
     {
         var hash = HashNow(out var failure);

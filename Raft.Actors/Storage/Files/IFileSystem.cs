@@ -50,6 +50,9 @@ internal interface IFileSystem
 
     /// <summary>Makes the creations, renames and deletions in a directory durable.</summary>
     void SyncDirectory(string path);
+
+    /// <summary>Adds a path to the <see cref="FilesInUse"/>. Returns null if the file system is not the real one.</summary>
+    IDisposable? Watch(string path) => null;
 }
 
 /// <summary>An open, unbuffered file.</summary>

@@ -66,6 +66,8 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public void SyncDirectory(string path) => DurableDirectory.Sync(path);
 
+    public IDisposable? Watch(string path) => FilesInUse.Add(path);
+
     // It wraps a stream because only a stream can set the permissions of a new file.
     private sealed class LocalFile(FileStream stream) : IFile
     {

@@ -26,6 +26,7 @@ internal sealed class SegmentedLog : IDisposable
 
     // The files before covered damage. The next deletion removes them.
     private readonly Queue<string> _ignoredFiles = [];
+    private readonly Dictionary<string, IDisposable?> _watches = [];
     private bool _isReadOnly;
     private bool _mustRoll;
 
@@ -89,6 +90,7 @@ internal sealed class SegmentedLog : IDisposable
             if (!log._isReadOnly)
             {
                 log.CleanUpAfterCrash(unfinished);
+                log._segments.ForEach(log.Watch);
             }
 
             return log;
@@ -157,7 +159,7 @@ internal sealed class SegmentedLog : IDisposable
 
         while (_segments.Count > 1 && _segments[0].LastSequenceNr <= DeletedTo)
         {
-            _segments[0].Dispose();
+            Close(_segments[0]);
             _fileSystem.Delete(_segments[0].Path);
             _segments.RemoveAt(0);
             hasDeletedFile = true;
@@ -200,7 +202,7 @@ internal sealed class SegmentedLog : IDisposable
         }
     }
 
-    public void Dispose() => _segments.ForEach(static segment => segment.Dispose());
+    public void Dispose() => _segments.ForEach(Close);
 
     private static long OrdinalOf(string path)
     {
@@ -208,6 +210,15 @@ internal sealed class SegmentedLog : IDisposable
         return long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal)
             ? ordinal
             : throw new InvalidDataException($"{path} is not a valid name for a journal segment: move the file elsewhere");
+    }
+
+    private void Watch(Segment segment) => _watches.Add(segment.Path, _fileSystem.Watch(segment.Path));
+
+    private void Close(Segment segment)
+    {
+        _watches.Remove(segment.Path, out var watch);
+        watch?.Dispose();
+        segment.Dispose();
     }
 
     private void Load(List<string> files, long confirmed)
@@ -389,6 +400,7 @@ internal sealed class SegmentedLog : IDisposable
         var ordinal = _segments.Count == 0 ? 1 : _segments[^1].Ordinal + 1;
         var header = new SegmentHeader(_persistenceId, LastSequenceNr + 1, DeletedTo);
         _segments.Add(Segment.Create(_fileSystem, _directory, ordinal, header));
+        Watch(_segments[^1]);
         _mustRoll = false;
     }
 }

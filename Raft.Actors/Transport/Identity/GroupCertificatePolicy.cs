@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Raft.Actors.Transport.Tls;
 
 namespace Raft.Actors.Transport.Identity;
@@ -33,5 +34,15 @@ internal sealed class GroupCertificatePolicy(IdentitySettings identity) : IPeerP
         return identity.Mode == IdentityMode.On
             ? new PeerVerdict(holder, Refusal: text)
             : new PeerVerdict(holder, Remark: $"which raft.tls.identities = on would reject: {text}");
+    }
+
+    /// <inheritdoc />
+    public string? FindServerRefusal(X509Certificate2 certificate, string group, ServerId server)
+    {
+        var holder = CertificateIdentity.Of(certificate, identity.ListedCertificates);
+        var isNamed = holder.IdentifiesServer(Encoding.UTF8.GetBytes(group), Encoding.UTF8.GetBytes(server.Value));
+        return isNamed || identity.Mode != IdentityMode.On
+            ? null
+            : $"its certificate is {holder}, but it runs server {server} of group {group}";
     }
 }

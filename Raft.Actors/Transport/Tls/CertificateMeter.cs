@@ -16,8 +16,8 @@ internal static class CertificateMeter
         "remoting.certificate.remaining",
         static () => DaysLeft is { } days ? [new Measurement<double>(days)] : Array.Empty<Measurement<double>>(),
         "d",
-        "Days until this process's TLS certificate expires; negative if it has expired. With several certificates, the "
-            + "earliest expiry.");
+        "Days until this process's TLS certificate expires; negative if it has expired. It is the earliest expiry in the "
+            + "certificate's chain.");
 
     /// <summary>The number of days until the first certificate expires; null if there are no certificates.</summary>
     public static double? DaysLeft =>

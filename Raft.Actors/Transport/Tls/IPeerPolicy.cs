@@ -32,6 +32,9 @@ internal interface IPeerPolicy
     /// </param>
     /// <returns>The peer's identity, and whether the connection is accepted.</returns>
     PeerVerdict Judge(X509Certificate2 certificate, Address? target);
+
+    /// <summary>Returns why peers would refuse a server's messages if it presented a certificate, or null.</summary>
+    string? FindServerRefusal(X509Certificate2 certificate, string group, ServerId server) => null;
 }
 
 /// <summary>The result of <see cref="IPeerPolicy.Judge"/>.</summary>

@@ -7,7 +7,7 @@ namespace Raft.Actors.Transport.Tls;
 
 /// <summary>
 /// The certificate that this process presents. A certificate file is polled, and a new certificate applies to new connections
-/// without a restart. A new certificate that is not currently valid is not used while the previous one still is.
+/// without a restart. A new certificate that peers would refuse is not used while they still accept the previous one.
 /// </summary>
 internal sealed class LocalCertificate : IDisposable
 {
@@ -22,9 +22,13 @@ internal sealed class LocalCertificate : IDisposable
     private readonly CertificateFile? _file;
     private readonly ILoggingAdapter _log;
     private readonly TimeProvider _time;
+    private readonly OwnCertificateCheck? _check;
     private readonly Lock _lock = new();
     private readonly ITimer _timer;
     private volatile SslStreamCertificateContext _current;
+    private volatile OwnVerdict _verdict;
+    private volatile string? _fileProblem;
+    private string? _loggedProblem;
     private byte[] _bytes;
     private byte[] _unreadable = [];
     private byte[] _notValid = [];
@@ -32,28 +36,30 @@ internal sealed class LocalCertificate : IDisposable
 
     /// <summary>Loads a certificate from a file.</summary>
     /// <exception cref="ConfigurationException">The file cannot be loaded; the message gives the reason.</exception>
-    public LocalCertificate(CertificateFile file, ILoggingAdapter log, TimeProvider time)
-        : this(file, file.Read(), log, time)
+    public LocalCertificate(CertificateFile file, ILoggingAdapter log, TimeProvider time, OwnCertificateCheck? check = null)
+        : this(file, file.Read(), log, time, check)
     {
     }
 
     /// <summary>
     /// Wraps a certificate that is never reloaded: one from the machine's store, or supplied by the application.
     /// </summary>
-    public LocalCertificate(X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time)
-        : this(
-            null, (SslStreamCertificateContext.Create(certificate, additionalCertificates: null, offline: true), []), log, time)
+    public LocalCertificate(X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time, OwnCertificateCheck? check)
+        : this(null, (SslStreamCertificateContext.Create(certificate, null, offline: true), []), log, time, check)
     {
     }
 
     private LocalCertificate(
         CertificateFile? file, (SslStreamCertificateContext Context, byte[] ReadBytes) read, ILoggingAdapter log,
-        TimeProvider time)
+        TimeProvider time, OwnCertificateCheck? check)
     {
+        _check = check;
         _file = file;
         _log = log;
         _time = time;
         (_current, _bytes) = read;
+        _verdict = Judge(_current);
+        WarnIfRefused();
         WarnIfExpiring();
         _timer = time.CreateTimer(static state => ((LocalCertificate)state!).Refresh(), this, PollInterval, PollInterval);
         CertificateMeter.Add(this);
@@ -62,8 +68,13 @@ internal sealed class LocalCertificate : IDisposable
     /// <summary>The certificate for new connections, with the intermediate certificates from the same file.</summary>
     public SslStreamCertificateContext Current => _current;
 
-    /// <summary>The time until the certificate expires; negative if it has expired.</summary>
-    public TimeSpan RemainingValidity => _current.TargetCertificate.NotAfter.ToUniversalTime() - _time.GetUtcNow();
+    /// <summary>The time until the first certificate of the chain expires; negative if one has expired.</summary>
+    public TimeSpan RemainingValidity => _verdict.EarliestExpiry.At - _time.GetUtcNow();
+
+    /// <summary>Describes why the next connection or the next start would fail; null if neither would.</summary>
+    public string? Problem => _verdict.Problem is { } problem
+        ? $"peers refuse this process's new connections: {problem}; replace the certificate"
+        : _fileProblem;
 
     /// <summary>
     /// Reloads the file if it has changed. An invalid file is logged once, and the previous certificate stays in use.
@@ -78,11 +89,14 @@ internal sealed class LocalCertificate : IDisposable
 
         try
         {
+            // The trusted authorities and the time change too.
+            _verdict = Judge(_current);
             if (_file is not null)
             {
                 Reload(_file);
             }
 
+            WarnIfRefused();
             WarnIfExpiring();
         }
         finally
@@ -104,14 +118,24 @@ internal sealed class LocalCertificate : IDisposable
         try
         {
             bytes = file.ReadBytes();
-            if (bytes.AsSpan().SequenceEqual(_bytes) || (bytes.Length > 0 && bytes.AsSpan().SequenceEqual(_unreadable)))
+            if (bytes.AsSpan().SequenceEqual(_bytes))
+            {
+                _fileProblem = null;
+                _unreadable = [];
+                return;
+            }
+
+            if (bytes.Length > 0 && bytes.AsSpan().SequenceEqual(_unreadable))
             {
                 return;
             }
 
             var next = file.Parse(bytes);
-            if (GetValidityError(next) is { } reason && GetValidityError(_current) is null)
+            var verdict = Judge(next);
+            if (FindReasonToKeepCurrent(next, verdict) is { } reason)
             {
+                _fileProblem = $"the next start would use the certificate in {file.Path}, which {reason}";
+
                 // The file is checked again at the next poll, because the certificate may simply not be valid yet.
                 if (!bytes.AsSpan().SequenceEqual(_notValid))
                 {
@@ -127,6 +151,8 @@ internal sealed class LocalCertificate : IDisposable
             }
 
             _current = next;
+            _verdict = verdict;
+            _fileProblem = null;
             _bytes = bytes;
             _unreadable = [];
             _notValid = [];
@@ -149,7 +175,33 @@ internal sealed class LocalCertificate : IDisposable
             }
 
             _unreadable = seen;
+            _fileProblem = $"the next start would fail: {unusable.Message}";
         }
+    }
+
+    private OwnVerdict Judge(SslStreamCertificateContext context) => _check?.Judge(context, _time.GetUtcNow())
+        ?? new OwnVerdict(null, OwnCertificateCheck.FindEarliestExpiry([context.TargetCertificate]));
+
+    private string? FindReasonToKeepCurrent(SslStreamCertificateContext next, OwnVerdict verdict)
+    {
+        if (GetValidityError(next) is { } reason && GetValidityError(_current) is null)
+        {
+            return reason;
+        }
+
+        return verdict.Problem is not null && _verdict.Problem is null ? $"would be refused by peers: {verdict.Problem}" : null;
+    }
+
+    private void WarnIfRefused()
+    {
+        // An expiry has its own warning.
+        var problem = RemainingValidity < TimeSpan.Zero ? null : _verdict.Problem;
+        if (problem is not null && problem != _loggedProblem)
+        {
+            _log.Warning("peers will refuse this process's new connections: {Reason}. Replace the certificate", problem);
+        }
+
+        _loggedProblem = problem;
     }
 
     /// <summary>
@@ -176,7 +228,7 @@ internal sealed class LocalCertificate : IDisposable
     private void WarnIfExpiring()
     {
         var now = _time.GetUtcNow();
-        var expiresAt = _current.TargetCertificate.NotAfter.ToUniversalTime();
+        var (subject, expiresAt) = _verdict.EarliestExpiry;
         if (expiresAt - now > ExpiryWarningPeriod || now < _nextWarning)
         {
             return;
@@ -189,6 +241,6 @@ internal sealed class LocalCertificate : IDisposable
                     + "and it is reloaded automatically"
                 : "this server's certificate ({Subject}) expires at {ExpiresAt}. Replace the file, and it is reloaded "
                     + "automatically",
-            _current.TargetCertificate.Subject, CertificateProblem.FormatTime(expiresAt));
+            subject, CertificateProblem.FormatTime(expiresAt));
     }
 }

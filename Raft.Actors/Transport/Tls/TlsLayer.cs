@@ -22,16 +22,18 @@ internal sealed class TlsLayer : IDisposable
         _policy = policy;
         _log = log;
         Settings = TlsSettings.Create(system, config, policy);
-        _certificate = TlsSettings.LoadCertificate(system, config, log);
+        _authorities = policy is { AuthorityFiles.IsEmpty: false }
+            ? new TrustedAuthorities(policy.AuthoritySetting, policy.AuthorityFiles, log, TimeProvider.System)
+            : null;
+        var check = new OwnCertificateCheck(Settings, policy, _authorities);
+        check.Register(system);
         try
         {
-            _authorities = policy is { AuthorityFiles.IsEmpty: false }
-                ? new TrustedAuthorities(policy.AuthoritySetting, policy.AuthorityFiles, log, TimeProvider.System)
-                : null;
+            check.Certificate = _certificate = TlsSettings.LoadCertificate(system, config, log);
         }
         catch (ConfigurationException)
         {
-            _certificate.Dispose();
+            _authorities?.Dispose();
             throw;
         }
     }

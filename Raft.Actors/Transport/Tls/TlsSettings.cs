@@ -64,15 +64,16 @@ internal sealed record TlsSettings
     /// <exception cref="ConfigurationException">The certificate cannot be loaded; the message gives the reason.</exception>
     public static LocalCertificate LoadCertificate(ActorSystem system, Config config, ILoggingAdapter log)
     {
+        var check = OwnCertificateCheck.Find(system);
         if (SetupOf(system)?.Certificate is { } supplied)
         {
-            return new LocalCertificate(supplied, log, TimeProvider.System);
+            return new LocalCertificate(supplied, log, TimeProvider.System, check);
         }
 
         var section = config.GetConfig("ssl.certificate") ?? Config.Empty;
         return section.GetBoolean("use-thumbprint-over-file", false)
-            ? new LocalCertificate(LoadFromStore(section), log, TimeProvider.System)
-            : new LocalCertificate(FileOf(section), log, TimeProvider.System);
+            ? new LocalCertificate(LoadFromStore(section), log, TimeProvider.System, check)
+            : new LocalCertificate(FileOf(section), log, TimeProvider.System, check);
     }
 
     /// <summary>Returns the certificate file configured in the <c>ssl.certificate</c> section.</summary>

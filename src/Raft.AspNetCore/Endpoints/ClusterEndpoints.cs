@@ -77,7 +77,8 @@ internal static class ClusterEndpoints
     {
         var problems = await Task.WhenAll(checks.SelectMany(_ => groups, DescribeAsync));
         return problems.OfType<string>().FirstOrDefault()
-            ?? (CertificateMeter.DaysLeft <= 0 ? "But this server's certificate has expired; replace it." : null);
+            ?? (CertificateMeter.DaysLeft <= 0 ? "But this server's certificate has expired; replace it." : null)
+            ?? (groups is [{ CertificateProblem: { } certificate }, ..] ? $"But {certificate.TrimEnd('.')}." : null);
 
         async Task<string?> DescribeAsync(HealthCheckKind check, ServerHealth health) =>
             await health.FindProblemAsync(check, StatusTimeout, aborted) is { } problem

@@ -70,6 +70,12 @@ internal sealed class StatusEndpoints(
             results[Name(check)] = problem ?? (health.Advice.TryGetValue(check, out var advice) ? $"advice: {advice}" : Healthy);
         }
 
+        if (health.CertificateProblem is { } certificate)
+        {
+            results["certificate"] = certificate;
+            isHealthy = false;
+        }
+
         if (CertificateMeter.DaysLeft is { } days)
         {
             results["certificateDaysLeft"] = (long)Math.Floor(days);

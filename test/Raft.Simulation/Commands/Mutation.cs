@@ -474,6 +474,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. Outbox,
         .. TypedTimers,
         .. SlowServers,
+        .. Unchecked,
         .. VerdictInputs,
         .. JournalReads,
         .. LowLevel,

@@ -167,6 +167,16 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         {
             await RequireAsync(bound, FindUnhealthy);
             await Services[0].Backups.ProvokeAsync();
+            await CheckLastAsync(Services[0]);
+        }
+    }
+
+    // These checks leave the group impaired.
+    private static async Task CheckLastAsync(Service service)
+    {
+        if (FindUnhealthy(service) is null)
+        {
+            await new LostFileRules(service).CheckAsync();
         }
     }
 

@@ -76,7 +76,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
             replica.DivergedViewAt = service.Cluster.Now;
         }
 
-        replica?.MayFailCallback();
+        replica?.MayFailView();
 
         // The padding differs between replicas, so that chunks of their snapshots cannot be combined.
         var view = new View(State, State.Revision == 0 ? 0 : random.Next(200), service.Encoding, replica, this);
@@ -123,7 +123,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
             replica?.MayHitDamage(1);
-            replica?.MayFailCallback();
+            replica?.MayFailRead();
             if (replica?.Group.Service is LedgerService ledger && ledger.IsUnstorable(replica))
             {
                 throw new NotSupportedException("a member has no serializer");

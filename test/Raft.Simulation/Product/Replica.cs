@@ -45,6 +45,15 @@ internal sealed class Replica
     /// <summary>How many of those callbacks have thrown.</summary>
     public int CallbackFailures { get; private set; }
 
+    /// <summary>How often taking a view of the state has thrown.</summary>
+    public int FailedViews { get; private set; }
+
+    /// <summary>How often reading a view for a snapshot has thrown.</summary>
+    public int FailedReads { get; private set; }
+
+    /// <summary>Whether the next view of the state throws, whatever <see cref="HasFailingCallbacks"/> says.</summary>
+    public bool FailsNextView { get; set; }
+
     /// <summary>Whether a row of a typed state in memory may have a flipped bit.</summary>
     public bool HasDamagedRow { get; set; }
 
@@ -92,10 +101,20 @@ internal sealed class Replica
         }
     }
 
-    public void MayFailCallback()
+    public void MayFailView()
     {
-        if (HasFailingCallbacks && _random.Chance(0.3))
+        var isCertain = FailsNextView;
+        FailsNextView = false;
+        MayFailCallback(() => FailedViews++, isCertain);
+    }
+
+    public void MayFailRead() => MayFailCallback(() => FailedReads++);
+
+    public void MayFailCallback(Action? count = null, bool isCertain = false)
+    {
+        if (isCertain || (HasFailingCallbacks && _random.Chance(0.3)))
         {
+            count?.Invoke();
             CallbackFailures++;
             Cluster.Coverage.Add("snapshot callback failed");
             throw new SimulatedFaultException("a simulated failure of a snapshot's callback");

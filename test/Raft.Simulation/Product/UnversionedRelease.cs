@@ -1,4 +1,5 @@
 using Raft.TestKit.Network;
+using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
@@ -43,6 +44,10 @@ internal static class UnversionedRelease
 
         process.Kill();
         replica.Rewrite = isChanged ? (covered, journal) : null;
+
+        // The first view of a new process is the one that its replay check hashes.
+        var random = SeededRandom.Stream(cluster.World.Seed, $"first hash of {server} at {cluster.Now.Ticks}");
+        replica.FailsNextView = covered is not null && random.Chance(0.2);
         process.StartProcess();
         await cluster.DelayAsync(StopTime + run.PickDuration());
         if (isChanged)
@@ -52,6 +57,7 @@ internal static class UnversionedRelease
 
         process.Kill();
         replica.Rewrite = null;
+        replica.FailsNextView = false;
         process.StartProcess();
     }
 
@@ -68,15 +74,18 @@ internal static class UnversionedRelease
     {
         var node = replica.Node!.Value;
         var startedAt = replica.Cluster.World.Now;
-        var earlierFailures = replica.CallbackFailures;
+        var earlierViews = replica.FailedViews;
+        var earlierReads = replica.FailedReads;
         var isCaughtUp = node.LastApplied == node.Log.LastIndex && node.LastApplied > node.Log.BaseIndex;
         var last = isCaughtUp ? node.Log[node.LastApplied] : null;
         var network = replica.Group.Service.Hosts.Network;
         var client = new CallbackActorRef(replica.Cluster.World, replica.Group.Service.Admin.Actor.Path, (response, _) =>
         {
             // A node whose journal fails does not stop gracefully. A state that can be neither hashed nor stored in a snapshot
-            // leaves nothing to compare the replay with.
-            var isRecorded = replica.Disk.FailingUntil < startedAt && replica.CallbackFailures - earlierFailures < 2;
+            // leaves nothing to compare the replay with. The hash fails only if taking its view does.
+            var failedViews = replica.FailedViews - earlierViews;
+            var hasFailedTwice = failedViews >= 2 || (failedViews == 1 && replica.FailedReads > earlierReads);
+            var isRecorded = replica.Disk.FailingUntil < startedAt && !hasFailedTwice;
             if (response is ShutdownComplete && isCaughtUp && isRecorded)
             {
                 onStopped(last);

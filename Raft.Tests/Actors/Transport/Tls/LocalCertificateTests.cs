@@ -1,7 +1,10 @@
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Akka.Event;
+using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Tls;
+using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -10,6 +13,8 @@ namespace Raft.Tests.Actors.Transport.Tls;
 /// <summary>Tests that a process reloads its own certificate when the file changes.</summary>
 public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
 {
+    private const string Identity = "raft://main/server/n1";
+
     private readonly TemporaryDirectory _directory = new();
     private readonly Certificates _authority = new("an authority");
 
@@ -83,6 +88,50 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
         Assert.NotEqual(before, localCertificate.Current.TargetCertificate.Thumbprint);
     }
 
+    [Theory]
+    [InlineData(CertificateFault.NoClientUsage, Identity, "lacks client authentication")]
+    [InlineData(CertificateFault.NoServerUsage, Identity, "lacks server authentication")]
+    [InlineData(CertificateFault.SelfSigned, Identity, "is self-signed")]
+    [InlineData(CertificateFault.WrongName, Identity, "has the wrong host name")]
+    [InlineData(CertificateFault.None, "raft://main/server/n2", "but it runs server n1")]
+    [InlineData(CertificateFault.None, "raft://other/server/n1", "but it runs server n1")]
+    [InlineData(CertificateFault.None, "raft://main/client/n1", "but it runs server n1")]
+    public void Certificate_that_peers_would_refuse_is_reported_and_replaces_no_good_one(
+        CertificateFault fault, string identity, string reason)
+    {
+        _authority.WriteServer(PfxFile.Path, CertificateFault.None, Identity);
+        using var running = NewOfServer();
+        var before = running.Current.TargetCertificate.Thumbprint;
+        Assert.Null(running.Problem);
+
+        _authority.WriteServer(PfxFile.Path, fault, identity);
+        running.Refresh();
+        using var restarted = NewOfServer();
+
+        Assert.Equal(before, running.Current.TargetCertificate.Thumbprint);
+        foreach (var certificate in new[] { running, restarted })
+        {
+            Assert.Contains(reason, certificate.Problem);
+        }
+
+        _authority.WriteServer(PfxFile.Path, CertificateFault.None, Identity);
+        foreach (var certificate in new[] { running, restarted })
+        {
+            certificate.Refresh();
+            Assert.Null(certificate.Problem);
+        }
+    }
+
+    [Fact]
+    public void Remaining_validity_ends_with_the_authority_that_expires_first()
+    {
+        _authority.WriteServer(PfxFile.Path, CertificateFault.OutlivesAuthority, Identity);
+
+        using var localCertificate = NewOfServer();
+
+        Assert.InRange(localCertificate.RemainingValidity.TotalDays, 98, 100);
+    }
+
     [Fact]
     public void Certificate_that_expires_soon_logs_a_warning()
     {
@@ -118,6 +167,17 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     private LocalCertificate New() => new(PfxFile, Logging.GetLogger(Sys, "tls"), new OffsetClock());
+
+    private LocalCertificate NewOfServer()
+    {
+        var log = Logging.GetLogger(Sys, "tls");
+        var file = _authority.WriteAuthority(_directory["authority.pem"]);
+        var policy = new GroupCertificatePolicy(IdentitySettings.Create($"raft.tls.authority = {HoconText.Quote(file)}"));
+        var settings = new TlsSettings { Mutual = true, IgnoredErrors = SslPolicyErrors.None, Validator = null };
+        var check = new OwnCertificateCheck(settings, policy, new TrustedAuthorities("test", [file], log, new OffsetClock()));
+        check.AddServer("main", new ServerId("n1"), "127.0.0.1");
+        return new LocalCertificate(PfxFile, log, new OffsetClock(), check);
+    }
 
     private sealed class OffsetClock : TimeProvider
     {

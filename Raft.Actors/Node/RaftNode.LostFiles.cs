@@ -1,0 +1,78 @@
+using Raft.Actors.Node.Archiving;
+using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Snapshots;
+
+namespace Raft.Actors.Node;
+
+/// <summary>
+/// A server whose files were deleted, moved or replaced while it ran. Its next start would forget whatever it acknowledges, so it
+/// leaves the group. Its memory may be the last copy of the state, so it stays up for a backup and for the log archive.
+/// </summary>
+internal sealed partial class RaftNode
+{
+    /// <summary>
+    /// Returns whether a write has failed because the files are gone, and leaves the group if so. The failure would otherwise
+    /// stop this actor, and with it the state, before the supervisor's next probe.
+    /// </summary>
+    private bool TryLeaveAfterFailedWrite()
+    {
+        if (_state.Safety.LostFiles is null && IsParticipating && _environment.FindLostFile is { } findLoss
+            && FileProbe.Run(findLoss) is { Loss: { } loss } result)
+        {
+            Context.Parent.Tell(result, Self);
+            OnFilesLost(new FilesLost(loss));
+        }
+
+        return _state.Safety.LostFiles is not null;
+    }
+
+    private void OnFilesLost(FilesLost lost)
+    {
+        _state.Safety.RecordLostFiles(lost.Reason);
+        _snapshots.Abandon("the server has lost its files");
+        FailAllPending();
+        _forwarder.FailAll();
+        EndLeadership();
+        Timers.CancelAll();
+        _campaign.End();
+        _bootstrapper.Stop();
+        BecomeInactive(WithoutFiles);
+        if (_leadershipTransfer.IsShutdownRequested)
+        {
+            BecomeStopping();
+        }
+    }
+
+    /// <summary>Ignores peers, and serves only the requests that save the state.</summary>
+    private void WithoutFiles(object message)
+    {
+        switch (message)
+        {
+            case AppliedUpTo applied:
+                _machine.OnApplied(applied);
+                break;
+            case StateMachineFault fault:
+                _machine.StopAt(fault);
+                break;
+            case ViewTaken view:
+                view.Discard(_logger);
+                break;
+            case ReadAppliedEntries read:
+                _archive.OnRead(read, staleness: TimeSpan.Zero);
+                break;
+            case Shutdown { IsRemote: false }:
+                BecomeStopping();
+                break;
+            case GetStatus:
+                _effects.Reply(Status());
+                break;
+            case GetLeader or GetConfiguration or OpenExport or ReadExport:
+                OnRequest((IRaftRequest)message);
+                break;
+            case ForwardedRequest or IRaftRequest:
+                _effects.Reply(new Unavailable(_state.Safety.NotServing!));
+                break;
+        }
+    }
+}

@@ -1,0 +1,18 @@
+namespace Raft.Simulation.Commands;
+
+/// <summary>The bugs in checks that could not run, around lost files, and under overload.</summary>
+internal sealed partial record Mutation
+{
+    private const string WithoutFiles = "Node/RaftNode.LostFiles.cs";
+
+    private static IEnumerable<Mutation> Unchecked =>
+    [
+        ForProduct("unchecked: a hash that throws passes the replay check", "StateMachine/Verifying/ReplayHashes.cs",
+            "if (failure is not null)", "if (failure is StateDamagedException)")
+            with { Needs = "ledger,unversioned release" },
+        ForProduct("lost files: the server stays in its group", WithoutFiles,
+            "BecomeInactive(WithoutFiles);", "BecomeFollower(default);"),
+        ForProduct("lost files: the archiver is not served", WithoutFiles,
+            "_archive.OnRead(read, staleness: TimeSpan.Zero);", "_ = read;"),
+    ];
+}
