@@ -27,7 +27,13 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
     public IActorRef? Caller => caller;
 
-    public TimeSpan Deadline => deadline;
+    public TimeSpan Deadline { get; private set; } = deadline;
+
+    /// <summary>The time limit with which the call started.</summary>
+    public TimeSpan Timeout { get; init; }
+
+    /// <inheritdoc cref="ClientRequest.OnOverload"/>
+    public OverloadPolicy OnOverload { get; init; }
 
     /// <summary>Whether the request can safely be sent more than once.</summary>
     public bool IsSafeToResend => mode != SendMode.Plain || _rules.IsIdempotent;
@@ -120,17 +126,21 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Whether an attempt may have taken effect, or still may.</summary>
     public bool MayHaveBeenApplied => (_hasUnknownOutcome || _attemptsInFlight > 0) && _rules.Effect != RequestEffect.None;
 
-    /// <summary>Returns the request of an attempt. A read expires at the server when its caller stops waiting.</summary>
+    /// <summary>Returns the request of an attempt. The server learns when its caller stops waiting.</summary>
     public IRaftRequest CreateAttempt(TimeSpan now)
     {
-        if (_request is not Read read)
+        var remaining = Deadline > now ? Deadline - now : TimeSpan.Zero;
+        return _request switch
         {
-            return Request;
-        }
-
-        var remaining = deadline > now ? deadline - now : TimeSpan.Zero;
-        return read with { Id = ReadId, Timeout = read.Timeout <= remaining ? read.Timeout : remaining };
+            Read read => read with { Id = ReadId, Timeout = read.Timeout <= remaining ? read.Timeout : remaining },
+            Apply apply when Session is not null && OnOverload != OverloadPolicy.Overtake =>
+                apply with { Session = Session, Timeout = remaining },
+            _ => Request,
+        };
     }
+
+    /// <summary>Moves the deadline to a whole timeout after a given time, unless it is later already.</summary>
+    public void RestartTimeoutAt(TimeSpan start) => Deadline = start + Timeout > Deadline ? start + Timeout : Deadline;
 
     /// <summary>Records that an attempt was sent to a server.</summary>
     public void OnSent(string address, TimeSpan now)

@@ -26,6 +26,9 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// </summary>
     internal bool IsIdempotent { get; init; }
 
+    /// <summary>What happens to a command while the group sheds load.</summary>
+    internal OverloadPolicy OnOverload { get; init; }
+
     /// <summary>The poll if the request belongs to a watch; otherwise null.</summary>
     internal WatchPoll? Poll { get; init; }
 
@@ -37,6 +40,19 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
 
     private static WrappingRef WithContext(IActorRef sender, object context) =>
         new(sender, "context", response => new ClientResponse(response, context));
+}
+
+/// <summary>What a client does with a command while its group sheds load.</summary>
+internal enum OverloadPolicy
+{
+    /// <summary>The command fails with <see cref="Overloaded"/> if it cannot be served in time.</summary>
+    Shed,
+
+    /// <summary>The command's timeout restarts whenever the client's session has applied another. For streams.</summary>
+    Wait,
+
+    /// <summary>The command goes ahead of those that wait in the client. For operators.</summary>
+    Overtake,
 }
 
 /// <summary>The response to a <see cref="ClientRequest"/> that has a <see cref="ClientRequest.Context"/>.</summary>

@@ -34,6 +34,11 @@ internal sealed class ClientSessionState
     /// <summary>The session id; 0 while there is no session.</summary>
     public long Id { get; private set; }
 
+    public SlowStart SlowStart { get; } = new();
+
+    /// <summary>The number of pending commands.</summary>
+    public int Count => _pending.Count;
+
     /// <summary>The oldest pending command; null if there is none. It may belong to a session that has ended.</summary>
     public ClientCall? Oldest => _pending.First?.Value;
 
@@ -41,7 +46,8 @@ internal sealed class ClientSessionState
     public ClientCall? Newest => _pending.Last?.Value;
 
     /// <summary>Whether a session exists and can take another command.</summary>
-    public bool HasCapacity => Id > 0 && IsInWindow(_sequence + 1) && LowestPendingSequence > _retriedAt;
+    public bool HasCapacity =>
+        Id > 0 && IsInWindow(_sequence + 1) && LowestPendingSequence > _retriedAt && Count < SlowStart.Window;
 
     /// <summary>
     /// Whether the client is idle while the group retains many of its results. They count towards the byte limit of all

@@ -255,6 +255,11 @@ public sealed partial class RaftClient
     internal Task<Applied> ApplyIdempotentAsync(object command, TimeSpan timeout, CancellationToken cancellationToken) =>
         AskAsync<Applied>(new ClientRequest(new Apply(command), timeout) { IsIdempotent = true }, cancellationToken);
 
+    /// <summary>Replicates a command that is not shed under overload, with the default timeout.</summary>
+    /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
+    internal Task<Applied> ApplyWithPolicyAsync(Apply command, OverloadPolicy policy, CancellationToken cancellationToken) =>
+        AskAsync<Applied>(new ClientRequest(command, Settings.Timeout) { OnOverload = policy }, cancellationToken);
+
     /// <summary>
     /// Returns a reference to the server at a position in the client's current view: the local server, the leader, then the
     /// others. Requests to it are sent once, and dropped if there is no such server.
@@ -284,7 +289,8 @@ public sealed partial class RaftClient
         }
 
         var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage), Environment);
-        var watched = _watchdog.Value.TryAdd(request.Request, pending, request.Timeout!.Value)
+        var longestWait = request.Timeout!.Value + (request.OnOverload == OverloadPolicy.Wait ? TimeSpan.FromDays(1) : default);
+        var watched = _watchdog.Value.TryAdd(request.Request, pending, longestWait)
             ?? throw new RaftRequestException(new ClientStopped(RaftOutcome.NotDone));
 
         // A long poll is always pending, so counting it would make the only caller wait for a batch.

@@ -12,7 +12,11 @@ namespace Raft.Actors.Client;
 /// </remarks>
 internal sealed partial class RaftClientActor
 {
-    private readonly SortedSet<ClientCall> _waitingForSession = new(ArrivalOrder);
+    private static readonly IComparer<ClientCall> OperatorsFirst = Comparer<ClientCall>.Create(static (left, right) =>
+        (left.OnOverload != OverloadPolicy.Overtake, left.Number)
+            .CompareTo((right.OnOverload != OverloadPolicy.Overtake, right.Number)));
+
+    private readonly SortedSet<ClientCall> _waitingForSession = new(OperatorsFirst);
     private readonly ClientSessionState _session = new();
     private bool _isRegistering;
     private ClientCall? _registration;
@@ -22,6 +26,11 @@ internal sealed partial class RaftClientActor
     /// <summary>Sends a new command, or queues it until the session can take it.</summary>
     private void StartCommand(ClientCall call)
     {
+        if (_session.Count == 0 && _waitingForSession.Count == 0)
+        {
+            _session.SlowStart.OnIdle(Now);
+        }
+
         if (_session.HasCapacity)
         {
             _session.Add(call);
@@ -66,13 +75,19 @@ internal sealed partial class RaftClientActor
 
         while (_session.Oldest is { IsParked: true } oldest)
         {
-            ResendFrom(oldest);
+            if (!TryShed(oldest))
+            {
+                ResendFrom(oldest);
+            }
         }
 
         while (_session.HasCapacity && _waitingForSession.Min is { } next)
         {
             Dequeue(next, _waitingForSession);
-            StartCommand(next);
+            if (!TryShed(next))
+            {
+                StartCommand(next);
+            }
         }
 
         // A command of the expired session may still start over, and must then precede the waiting ones.

@@ -88,6 +88,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.IsIdempotent:
                 request.ResponseRefOf(Sender).Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
+            case ClientRequest request when GetOverloadRefusal(request) is { } overload:
+                request.ResponseRefOf(Sender).Tell(overload, Self);
+                break;
             case ClientRequest request:
                 var caller = request.ResponseRefOf(Sender);
                 Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, caller, request);
@@ -191,6 +194,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout)
         {
+            Timeout = timeout,
+            OnOverload = options?.OnOverload ?? default,
             Poll = options?.Poll,
             ReadId = _firstReadId + _lastNumber,
             Cancellation = options?.Cancellation ?? default,
@@ -238,6 +243,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         var now = Now;
         var address = _servers.SelectServer(call, now);
         call.OnSent(address ?? string.Empty, now);
+        ExtendIfWaiting(call);
         if (address is null)
         {
             OnFailure(call, new Unavailable("no server of the group is currently known"));
@@ -302,12 +308,17 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         var now = Now;
         foreach (var call in _calls.Due(now))
         {
+            ExtendIfWaiting(call);
             if (now >= call.Deadline)
             {
                 // The call may have timed out before the periodic check noticed that it was overdue, so mark the view as
                 // stale here.
                 _isViewSuspect |= call.IsAwaitingResponse;
-                Finish(call, call.CreateDeadlineFailure(RegistrationFailure));
+                Finish(call, GetFinalOverload(call) ?? (RaftFailure)call.CreateDeadlineFailure(RegistrationFailure));
+            }
+            else if (call.IsQueued || call.IsParked)
+            {
+                Schedule(call, call.Deadline);
             }
             else if (call.IsBackingOff)
             {
@@ -373,7 +384,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             MarkViewSuspect();
         }
 
-        if (failure is SessionLimitReached or Overloaded or EnqueueTimedOut or CommandOutOfOrder && call.Session is { } refused)
+        // A leader that sheds load keeps its own backlog short, and a smaller window would only leave it idle afterwards.
+        if (failure is Overloaded { Cause: not OverloadCause.Limit } overload)
+        {
+            _overload = (overload, Now);
+        }
+        else if (failure is SessionLimitReached or Overloaded or EnqueueTimedOut or CommandOutOfOrder
+            && call.Session is { } refused)
         {
             _session.OnRefused(refused);
         }
@@ -443,6 +460,12 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         if (call.Session is not null)
         {
             _session.Remove(call);
+        }
+
+        if (call.Session is not null && response is Applied or CommandFailed)
+        {
+            _lastAppliedAt = Now;
+            _session.SlowStart.OnCompleted(_lastAppliedAt);
         }
 
         if (response is SessionExpired expired)

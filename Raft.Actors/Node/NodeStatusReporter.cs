@@ -47,6 +47,7 @@ internal sealed class NodeStatusReporter(
             NotServing = health.NotServingReason ?? health.StateMachine.StallReason,
             Lagging = health.LagReason,
             Slow = health.SlowDiskReason ?? leader?.TransferInitiator.SlowReason,
+            Shedding = leader?.Admission.Shedder.Problem,
             ClockProblem = leader?.Clocks.Problem,
             ReleaseConflict = health.Release.Result?.Conflict,
             IsReleaseRefused = health.Release.IsRefused,

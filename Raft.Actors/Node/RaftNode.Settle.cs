@@ -141,7 +141,7 @@ internal sealed partial class RaftNode
     /// <returns>False if the entries forced the node to restart.</returns>
     private bool TryDispatchCommitted(long previousCommitIndex)
     {
-        var replies = _proposals.Commit(_state.CommitIndex);
+        var replies = _proposals.Commit(_state.CommitIndex, _state.Now);
         if (!_faults.OnSkipsCommitted(previousCommitIndex, ref replies))
         {
             return false;

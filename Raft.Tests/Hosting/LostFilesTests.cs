@@ -71,15 +71,15 @@ public sealed class LostFilesTests
     [Fact]
     public async Task Probe_that_fails_or_hangs_reports_no_loss()
     {
-        using var release = new ManualResetEventSlim();
+        var release = new TaskCompletionSource();
         var probe = new FileProbe(() =>
         {
-            release.Wait();
+            SpinWait.SpinUntil(() => release.Task.IsCompleted);
             throw new IOException("a stale handle");
         });
 
         var hung = await Poll.ReadUntilAsync(() => Task.FromResult(probe.Poll()), static result => result.Failure is not null);
-        release.Set();
+        release.SetResult();
         var failed = await Poll.ReadUntilAsync(
             () => Task.FromResult(probe.Poll()), static result => result.Failure == "a stale handle");
 

@@ -47,7 +47,7 @@ groups:
           description: A leader failed with writes in flight. Find the cause, and check how your clients handle unknown outcomes.
 
       - alert: RaftOverloaded
-        expr: sum by (cluster, namespace, job, group) (rate(raft_proposals_refused_total{reason=~"overloaded|timeout"}[5m])) > 0
+        expr: sum by (cluster, namespace, job, group) (rate(raft_proposals_refused_total{reason=~"overloaded.*|timeout"}[5m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -1,5 +1,6 @@
 using Akka;
 using Akka.Streams.Dsl;
+using Raft.Actors.Client;
 
 namespace Raft;
 
@@ -48,7 +49,8 @@ public static class RaftStreams
     }
 
     /// <summary>
-    /// Creates a flow that replicates commands in their order, and emits each with its result in the same order.
+    /// Creates a flow that replicates commands in their order, and emits each with its result in the same order. Under
+    /// overload it slows down: a command times out only if the client has applied no other for a whole timeout.
     /// </summary>
     /// <typeparam name="TCommand">The commands' type.</typeparam>
     /// <typeparam name="TResult">The type of their results.</typeparam>
@@ -70,7 +72,16 @@ public static class RaftStreams
     {
         ArgumentNullException.ThrowIfNull(group);
         return InOrder<TCommand, (TCommand, TResult)>(parallelism, async command =>
-            (command, await group.ApplyAsync(command, idempotencyKey?.Invoke(command)).ConfigureAwait(false)));
+        {
+            var key = idempotencyKey?.Invoke(command);
+            if (group is not RaftClient client)
+            {
+                return (command, await group.ApplyAsync(command, key).ConfigureAwait(false));
+            }
+
+            var applied = await ApplyOrWaitAsync(client, command, key).ConfigureAwait(false);
+            return (command, TypedResults.Cast<TResult>(applied.Result, RaftOutcome.Done));
+        });
     }
 
     /// <summary>Creates a flow that replicates commands without a result in their order, and emits each once applied.</summary>
@@ -82,10 +93,15 @@ public static class RaftStreams
         ArgumentNullException.ThrowIfNull(group);
         return InOrder<TCommand, TCommand>(parallelism, async command =>
         {
-            await group.ApplyAsync(command, idempotencyKey?.Invoke(command)).ConfigureAwait(false);
+            var key = idempotencyKey?.Invoke(command);
+            var call = group is RaftClient client ? ApplyOrWaitAsync(client, command, key) : group.ApplyAsync(command, key);
+            await call.ConfigureAwait(false);
             return command;
         });
     }
+
+    private static Task<Applied> ApplyOrWaitAsync(RaftClient client, object command, string? idempotencyKey) =>
+        client.ApplyWithPolicyAsync(new Apply(command) { IdempotencyKey = idempotencyKey }, OverloadPolicy.Wait, default);
 
     /// <summary>
     /// Runs the calls concurrently, and reports their results and failures in order. <c>SelectAsync</c> alone fails as soon as

@@ -36,6 +36,7 @@ try
         ["outbox", .. var options] => await EffectsCommand.RunOutboxAsync(options),
         ["advance", .. var options] => EffectsCommand.RunAdvance(options),
         ["flood", .. var options] => await FloodCommand.RunAsync(options),
+        ["overload", .. var options] => await OverloadCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
@@ -96,6 +97,8 @@ static int Usage()
           advance   the real time that a RaftTestGroup with a pending timer needs to advance [--hours N]
           flood     fire-and-forget commands to a leader with a slow disk: responses, memory, heartbeats and health afterwards
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]
+          overload  spikes of commands whose handler takes 10 ms; exits with 1 if a target is missed; 3 minutes
+                    [--kinds typed,low-level] [--factors 2,4,20] [--seconds S] [--clients 1|2|3]
           longrun   millions of entries into a small state: memory and disk usage over time, and the final restart time
                     [--entries N] [--servers N]
           snapshot  a large key-value state: taking a snapshot under load, installing it on an empty follower, and

@@ -55,6 +55,13 @@ public sealed record Apply(object Command) : IRaftRequest
     public TimeSpan? EnqueueTimeout { get; init; }
 
     /// <summary>
+    /// How long the sender waits for the response, measured from the command's arrival at the leader. If the leader's backlog is
+    /// too long for that, it responds with <see cref="Overloaded"/>. Null, the default, stands for 10 seconds.
+    /// <see cref="RaftClient"/> sets it automatically.
+    /// </summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>
     /// The client session of the command (dissertation 6.3). With a session, the command is applied only once, however often
     /// it is sent, and every duplicate gets the original result. If the session has ended, the response is
     /// <see cref="SessionExpired"/>. If null, every duplicate is applied.

@@ -43,7 +43,8 @@ public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(RaftOutcome.
 }
 
 /// <summary>
-/// Admission control rejected the request, because too many are in flight or the leader's log is full. It was not applied.
+/// Admission control rejected the request, because too many are in flight, it could not be served within its timeout, or the
+/// leader's log is full. It was not applied.
 /// </summary>
 /// <param name="InFlight">The number of commands in flight or, for a read, the number of waiting reads.</param>
 /// <param name="RetryAfter">The suggested delay before a retry.</param>
@@ -52,9 +53,27 @@ public sealed record Overloaded([Signed] int InFlight, TimeSpan RetryAfter) : Ra
     /// <summary>The cause, if it is not the number of requests; otherwise null.</summary>
     [Key(4)] public string? Reason { get; init; }
 
+    [Key(5)] internal OverloadCause Cause { get; init; }
+
+    /// <summary>The time that the state machine needs for each command; zero if it is unknown, or not the cause.</summary>
+    [Key(6)] internal TimeSpan ServiceTime { get; init; }
+
     /// <inheritdoc />
     public override string Message => (Reason ?? $"the server is overloaded ({InFlight} requests in flight)")
         + $"; try again in {RetryAfter.TotalMilliseconds:0} ms";
+}
+
+/// <summary>What a request that is <see cref="Overloaded"/> has run into.</summary>
+internal enum OverloadCause : byte
+{
+    /// <summary>A limit on the number or size of requests.</summary>
+    Limit = 0,
+
+    /// <summary>The time that the state machine needs for the earlier commands.</summary>
+    StateMachine = 1,
+
+    /// <summary>The time that a majority needs to store the earlier commands.</summary>
+    Commit = 2,
 }
 
 /// <summary>

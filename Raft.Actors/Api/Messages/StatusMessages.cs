@@ -173,6 +173,11 @@ public sealed record RaftStatus(
 
     /// <summary>How far the log archive is behind; null if the server's process archives no logs.</summary>
     [Key(43)] public ArchiveStatus? Archive { get; init; }
+
+    /// <summary>
+    /// On a leader, why it has been refusing commands that it could not serve in time; null if it has refused none for 5 seconds.
+    /// </summary>
+    [Key(44)] public string? Shedding { get; init; }
 }
 
 /// <summary>

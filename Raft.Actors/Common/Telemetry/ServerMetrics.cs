@@ -19,7 +19,11 @@ internal sealed class ServerMetrics(string group, ServerId server)
     private const string ElectionLost = "lost";
 
     // The values of the `reason` tag for refused proposals.
-    private static readonly string[] Reasons = ["overloaded", "timeout", "leader_changes", "invalid", "disk_full", "unavailable"];
+    private static readonly string[] Reasons =
+    [
+        "overloaded", "overloaded_state_machine", "overloaded_commit", "timeout", "leader_changes", "invalid", "disk_full",
+        "unavailable",
+    ];
 
     private readonly KeyValuePair<string, object?>[] _tags = [new("group", group), new("server", server.Value)];
     private ITimeProvider? _clock;
@@ -312,6 +316,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     private static string ToReasonTag(RaftFailure reason) => reason switch
     {
+        Overloaded { Cause: OverloadCause.StateMachine } => "overloaded_state_machine",
+        Overloaded { Cause: OverloadCause.Commit } => "overloaded_commit",
         Overloaded => "overloaded",
         EnqueueTimedOut => "timeout",
         NotLeader or LeadershipTransferInProgress => "leader_changes",

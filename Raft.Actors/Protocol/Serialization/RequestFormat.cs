@@ -34,6 +34,7 @@ internal static class RequestFormat
             SessionFormat.WriteOptional(ref writer, message.Session);
             writer.OptionalText(message.TraceParent);
             writer.Bool(message.IsFromEffect);
+            writer.Duration(message.Timeout);
         }
     }
 
@@ -60,6 +61,7 @@ internal static class RequestFormat
             IsRestricted = isRestricted,
             TraceParent = reader.TraceParent(),
             IsFromEffect = reader.Bool(),
+            Timeout = reader.Duration(),
         };
     }
 

@@ -149,6 +149,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         .Select(static member => $"{member.Label} reports: {member.Status!.SnapshotProblem}")
         .FirstOrDefault();
 
+    private string? Shedding => Leader is { Shedding: { } reason }
+        ? $"{Label(Leader.ServerId)} is shedding load: {reason} (docs/operations/troubleshooting.md, Overload)"
+        : null;
+
     private bool HasUnconfirmedLinks => HealthyFollowers.Any(
         from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
@@ -183,7 +187,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
                     .FirstOrDefault() ?? ReleaseConflict ?? Nonmembers ?? BrokenLink ?? FailingSnapshots ?? SlowMembers
-                    ?? Leader?.ClockProblem;
+                    ?? Leader?.ClockProblem ?? Shedding;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));

@@ -62,12 +62,14 @@ internal sealed class CommandBatch(Func<object?, object?> capture)
 
     /// <summary>Applies the remaining commands, but stops early once their results are large.</summary>
     /// <param name="stateMachine">The state machine. It must be the same on every call.</param>
+    /// <param name="maxCommands">The number after which it stops, unless the state machine applies whole batches.</param>
     /// <returns>Null on success; otherwise the exception and the range of commands that caused it.</returns>
-    public StateMachineFault? ApplyTo(IStateMachine stateMachine)
+    public StateMachineFault? ApplyTo(IStateMachine stateMachine, long maxCommands = int.MaxValue)
     {
         var supportsBatching = _supportsBatching ??= ImplementsApplyBatch(stateMachine);
         var resultBytes = 0L;
-        while (!IsApplied && resultBytes < MaxResultBytes)
+        var end = supportsBatching ? _count : Math.Min(_count, _applied + maxCommands);
+        while (_applied < end && resultBytes < MaxResultBytes)
         {
             var first = _applied;
             var length = supportsBatching ? Math.Clamp(MaxResultBytes / (_expectedBytes + 1), 1, _count - first) : 1;

@@ -21,6 +21,9 @@ internal sealed class EntryApplier(
 {
     private static readonly Unavailable Outdated = new("the state changed between the command's evaluation and its commit");
 
+    // A command that was admitted just in time must not wait for the slow commands behind it in its batch.
+    private static readonly TimeSpan MaxResponseDelay = TimeSpan.FromMilliseconds(100);
+
     private readonly CommandBatch _batch = new(result => replica.Decoder.CaptureResult(result, replica.Codec.MaxBytes));
     private readonly IRaftReply?[] _responses = new IRaftReply?[replica.Settings.StateMachineMaxBatchSize];
 
@@ -450,7 +453,7 @@ internal sealed class EntryApplier(
         }
     }
 
-    /// <summary>Applies the batch. Large results are sent on the way, because a batch of them can fill gigabytes.</summary>
+    /// <summary>Applies the batch. Results are sent on the way if they are slow, or large enough to fill gigabytes.</summary>
     private bool TryApply(ApplyCommitted committed, long lastIndex, ref int nextReply, out TimeSpan elapsed)
     {
         _responded = 0;
@@ -473,9 +476,13 @@ internal sealed class EntryApplier(
 
     private bool TryApplyPart(out TimeSpan elapsed)
     {
+        var meter = replica.Busy.ApplyTime;
+        var serviceTime = meter.Read(replica.Clock.HighResMonotonicClock).Recent;
+        var earlierResults = _batch.Results.Length;
         var startedAt = replica.ReadApplyClock();
-        var fault = _batch.ApplyTo(state.Machine);
+        var fault = _batch.ApplyTo(state.Machine, maxCommands: 1 + (MaxResponseDelay.Ticks / (serviceTime.Ticks + 1)));
         elapsed = replica.ReadApplyClock() - startedAt;
+        meter.Record(elapsed, _batch.Results.Length - earlierResults, replica.Clock.HighResMonotonicClock);
         if (!_batch.Results.IsEmpty)
         {
             state.AddApplyTime(elapsed);

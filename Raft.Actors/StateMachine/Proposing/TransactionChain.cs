@@ -167,7 +167,11 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
         {
             _batchEnd = null;
             replica.Busy.IsEvaluating = true;
+            var startedAt = _clock.HighResMonotonicClock;
+            var earlierCommands = _lastCounter;
             state.Layer!.Evaluate(this);
+            var now = _clock.HighResMonotonicClock;
+            replica.Busy.HandlerTime.Record(now - startedAt, (int)(_lastCounter - earlierCommands), now);
         }
     }
 
@@ -199,6 +203,17 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
         {
             // The session table responds to the empty entry, for example with the result of the command's first attempt.
             Complete(new EvaluatedProposal(EncodedPayload.None));
+            return null;
+        }
+
+        // The leader has admitted it by a prediction, which the commands before it have proved wrong.
+        if (_clock.HighResMonotonicClock - proposal.AdmittedAt > proposal.Timeout)
+        {
+            Refuse(new Overloaded(_queue.Count, MaxBatchDuration)
+            {
+                Reason = "commands wait for their handlers until their callers have given up",
+                Cause = OverloadCause.StateMachine,
+            });
             return null;
         }
 

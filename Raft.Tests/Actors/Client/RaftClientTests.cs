@@ -233,7 +233,7 @@ public sealed partial class RaftClientTests : FakeServerTest
     [Fact]
     public async Task Client_releases_the_results_of_a_large_burst_without_waiting_for_the_next_keep_alive()
     {
-        const int Commands = 300;
+        const int Commands = 1000;
         var client = Start(attemptTimeout: TimeSpan.FromMinutes(1), maxRequests: 2 * Commands);
         for (var number = 0; number < Commands; number++)
         {

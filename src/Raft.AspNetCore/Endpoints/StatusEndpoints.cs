@@ -153,6 +153,7 @@ internal sealed class StatusEndpoints(
             status.NotServing,
             status.Lagging,
             status.Slow,
+            status.Shedding,
             status.ReleaseConflict,
             DataProgress = status.DataProgress.Select(static one =>
                 new { Activity = Name(one.Activity), one.Table, one.Rows, one.TotalRows }),

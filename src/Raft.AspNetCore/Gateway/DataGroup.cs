@@ -1,3 +1,4 @@
+using Raft.Actors.Client;
 using Raft.Messages;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
@@ -92,7 +93,7 @@ internal sealed class DataGroup(string name, RaftClient client)
         {
             await Parallel.ForEachAsync(commands, options, async (command, token) =>
             {
-                var applied = await client.ApplyAsync(command, timeout: null, token);
+                var applied = await client.ApplyWithPolicyAsync(new Apply(command), OverloadPolicy.Overtake, token);
                 Interlocked.Add(ref changed, applied.Result as int? ?? 0);
             });
             return changed;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Raft.Actors.Client;
 using Raft.Messages;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
@@ -54,7 +55,8 @@ internal sealed class RowWriter(DataGroup target, RowLine?[] lines, RowEditOptio
         try
         {
             var command = RowEditFormat.Write(Array.ConvertAll(positions, position => _edits[position]), options);
-            var applied = await target.Client.ApplyAsync(command, timeout: null, cancellationToken);
+            var request = new Apply(command);
+            var applied = await target.Client.ApplyWithPolicyAsync(request, OverloadPolicy.Overtake, cancellationToken);
             foreach (var (position, outcome) in positions.Zip(DataFormat.BytesOf(applied.Result).ToArray()))
             {
                 _outcomes[position] = (RowEditOutcome)outcome;

@@ -14,5 +14,11 @@ internal sealed partial record Mutation
             "BecomeInactive(WithoutFiles);", "BecomeFollower(default);"),
         ForProduct("lost files: the archiver is not served", WithoutFiles,
             "_archive.OnRead(read, staleness: TimeSpan.Zero);", "_ = read;"),
+        ForProduct("overload: the leader sheds nothing", "Node/Leader/Proposals/AdmissionController.cs",
+            "!isTimed && Shedder.GetRefusal(proposal)", "isTimed && Shedder.GetRefusal(proposal)")
+            with { Needs = "ledger" },
+        ForProduct("overload: the status does not say so", "Node/NodeStatusReporter.cs",
+            "leader?.Admission.Shedder.Problem", "null")
+            with { Needs = "ledger" },
     ];
 }

@@ -174,6 +174,11 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
     // These checks leave the group impaired.
     private static async Task CheckLastAsync(Service service)
     {
+        if (service is LedgerService ledger && FindUnhealthy(service) is null)
+        {
+            await ledger.Spikes.CheckAsync();
+        }
+
         if (FindUnhealthy(service) is null)
         {
             await new LostFileRules(service).CheckAsync();

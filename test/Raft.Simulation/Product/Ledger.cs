@@ -39,6 +39,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     public object? Apply(in Command command)
     {
         CheckClock(command);
+        service.Spikes.Run(replica, command.Value);
         State = State with { Revision = command.Revision, Divergence = replica?.Divergence?.Id ?? State.Divergence };
         service.OnHeld(replica, State.Divergence);
         if ((command.Value as string)?.Split(' ') is not [var key, var write])

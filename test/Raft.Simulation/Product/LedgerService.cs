@@ -32,6 +32,8 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, Ledge
 
     public QueryBursts Bursts => field ??= new(this);
 
+    public CommandSpikes Spikes => field ??= new(this);
+
     public bool HasTimer => Keys.Exists(key => Group.Leader is not { } leader || PageOn(leader, key)?.HasTimer != false);
 
     /// <summary>Returns whether a replica's state has a divergence that does not count as right.</summary>

@@ -23,18 +23,24 @@ internal sealed class AdmissionController(
     private TimeSpan _deadline;
     private bool _awaitsCapabilities;
 
+    public LoadShedder Shedder { get; } = new(state, effects, machine.Shared.Busy, proposals);
+
     /// <summary>Proposes a client's command for the log. hashicorp/raft: <c>Apply</c>.</summary>
     /// <param name="apply">The command, as <see cref="RequestEncoder"/> returns it.</param>
     /// <param name="isTimed">Whether it is the state machine's own timed command.</param>
     public void Propose(Apply apply, bool isTimed = false)
     {
-        if (validator.TryCreateProposal(apply, isTimed, out var proposal, out var refusal))
+        if (!validator.TryCreateProposal(apply, isTimed, out var proposal, out var refusal))
         {
-            Propose(proposal, apply.EnqueueTimeout);
+            Refuse(effects.Sender, refusal);
+        }
+        else if (!isTimed && Shedder.GetRefusal(proposal) is { } overload)
+        {
+            Refuse(effects.Sender, overload);
         }
         else
         {
-            Refuse(effects.Sender, refusal);
+            Propose(proposal, apply.EnqueueTimeout);
         }
     }
 
@@ -163,7 +169,12 @@ internal sealed class AdmissionController(
         foreach (var (transaction, refusal) in evaluated.Proposals)
         {
             var (proposal, admittedAt) = proposals.EndEvaluation();
-            if (refusal is not null)
+            if (refusal is Overloaded { Cause: not OverloadCause.Limit } overload)
+            {
+                Shedder.OnShed(overload);
+                Refuse(proposal.Client, overload);
+            }
+            else if (refusal is not null)
             {
                 Refuse(proposal.Client, MakeRetryableIfEarly(refusal));
             }

@@ -25,6 +25,7 @@ internal sealed class EvaluationQueue(NodeState state, NodeEffects effects, Lead
             proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session, proposal.Decoded, leadership.Timestamp)
         {
             AdmittedAt = state.Now,
+            Timeout = proposal.Timeout,
             TraceParent = proposal.TraceParent,
             IsFromEffect = proposal.IsFromEffect,
             IdempotencyKey = proposal.IdempotencyKey,

@@ -13,6 +13,9 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <summary>The client session that the entry belongs to or operates on.</summary>
     public CommandSession? Session { get; init; }
 
+    /// <inheritdoc cref="Apply.Timeout"/>
+    public TimeSpan? Timeout { get; init; }
+
     /// <summary>The lowest command version of the group at which the command is accepted.</summary>
     public int MinimumVersion { get; init; }
 
@@ -59,6 +62,7 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     private readonly Queue<Accepted> _applying = new();
     private readonly AdmissionUsage _inFlight = new();
     private readonly AdmissionUsage _waitingUsage = new();
+    private readonly CommitRate _commitRate = new();
 
     // Used only for lookups, never enumerated.
     private readonly Dictionary<ActorPath, ProposalSender> _senders = [];
@@ -72,11 +76,19 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     /// </summary>
     private bool _isReserved;
 
+    private long _uncommittedBytes;
+
     /// <summary>The latencies of recent commands.</summary>
     public CommandLatencies Latencies { get; } = new();
 
     /// <summary>The number of commands that are accepted but not yet applied.</summary>
     public int InFlight => _evaluating.Count + _uncommitted.Count + _applying.Count;
+
+    /// <summary>The number of proposals that are admitted, and wait for their handlers.</summary>
+    public int Evaluating => _evaluating.Count;
+
+    /// <summary>The number of senders with proposals that are in flight or waiting.</summary>
+    public int Senders => _senders.Count;
 
     /// <summary>When the oldest proposal that is being evaluated was admitted; null if there is none.</summary>
     public TimeSpan? EvaluatingSince => _evaluating.TryPeek(out var oldest) ? oldest.Charge.Since : null;
@@ -109,10 +121,27 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
         return !_isReserved && sender is not { Waiting.Count: > 0 } && IsWithinShare(sender?.InFlight) && Fits(proposal);
     }
 
+    public int CountInFlightOf(IActorRef client) => Find(client)?.InFlight.Count ?? 0;
+
+    /// <inheritdoc cref="CommitRate.Predict"/>
+    public TimeSpan PredictCommit(TimeSpan now) => _commitRate.Predict(_uncommittedBytes, now);
+
+    /// <summary>Returns when the oldest proposal was admitted, and whether it waits for its commit. There must be one.</summary>
+    public (TimeSpan Since, bool IsUncommitted) FindOldest()
+    {
+        if (_applying.TryPeek(out var oldest))
+        {
+            return (oldest.Since, false);
+        }
+
+        return _uncommitted.TryPeek(out oldest) ? (oldest.Since, true) : (_evaluating.Peek().Charge.Since, false);
+    }
+
     /// <summary>Records that a proposal was appended to the log.</summary>
     public void Accept(long index, Proposal proposal, TimeSpan now = default)
     {
         _uncommitted.Enqueue(Charge(index, proposal, now));
+        _uncommittedBytes += proposal.Size;
         UpdatePendingMetric();
     }
 
@@ -253,22 +282,25 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     /// <summary>
     /// Marks the proposals up to an index as committed, and returns the clients that the state machine must respond to.
     /// </summary>
-    public ImmutableArray<PendingReply> Commit(long commitIndex)
+    public ImmutableArray<PendingReply> Commit(long commitIndex, TimeSpan now = default)
     {
         if (!_uncommitted.TryPeek(out var first) || first.Index > commitIndex)
         {
             return [];
         }
 
+        var earlierBytes = _uncommittedBytes;
         var maxCount = (int)Math.Min(_uncommitted.Count, commitIndex - first.Index + 1);
         var replies = ImmutableArray.CreateBuilder<PendingReply>(maxCount);
         while (_uncommitted.TryPeek(out var accepted) && accepted.Index <= commitIndex)
         {
             var committedAt = metrics?.Trace("raft.replicate", accepted.TraceParent, accepted.Since) ?? default;
+            _uncommittedBytes -= accepted.Size;
             _applying.Enqueue(_uncommitted.Dequeue() with { CommittedAt = committedAt, Decoded = null });
             replies.Add(new PendingReply(accepted.Index, accepted.Client) { Decoded = accepted.Decoded });
         }
 
+        _commitRate.Record(earlierBytes - _uncommittedBytes, first.Since, now);
         metrics?.RecordCommitted(replies.Count, first.Since);
         return replies.DrainToImmutable();
     }
@@ -302,6 +334,7 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
             Release(accepted);
         }
 
+        _uncommittedBytes = 0;
         metrics?.RecordLost(taken.Length);
         UpdatePendingMetric();
         return taken;

@@ -41,6 +41,7 @@ internal sealed class ProposalValidator(
             Decoded = size <= DecodedCommand.MaxBytes ? apply.Decoded?.Take() : null,
             DiskReserveAccess = apply.Decoded?.Value is { } command ? disks.Classify(command, apply.Extensions) : null,
             Session = apply.Session,
+            Timeout = apply.Timeout,
             IsTimed = isTimed,
             IsFromEffect = apply.IsFromEffect,
             IdempotencyKey = apply.IdempotencyKey,

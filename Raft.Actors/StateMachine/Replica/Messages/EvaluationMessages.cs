@@ -26,6 +26,9 @@ internal sealed record AdmittedProposal(
     /// <summary>The time of the admission, on the monotonic clock.</summary>
     public required TimeSpan AdmittedAt { get; init; }
 
+    /// <inheritdoc cref="Apply.Timeout"/>
+    public TimeSpan? Timeout { get; init; }
+
     /// <inheritdoc cref="Apply.TraceParent"/>
     public string? TraceParent { get; init; }
 

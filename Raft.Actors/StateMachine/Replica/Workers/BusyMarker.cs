@@ -18,6 +18,12 @@ internal sealed class BusyMarker
     /// <summary>The time that commands take.</summary>
     public CommandMeter Commands { get; } = new();
 
+    /// <summary>The time that a typed state machine's handlers take on the leader, before their commands are logged.</summary>
+    public ServiceTimeMeter HandlerTime { get; } = new();
+
+    /// <summary>The time that committed commands take.</summary>
+    public ServiceTimeMeter ApplyTime { get; } = new();
+
     /// <summary>The request of a stopping node, which may wait behind a backlog of entries. Only the node writes it.</summary>
     public RecordStop? PendingStop
     {

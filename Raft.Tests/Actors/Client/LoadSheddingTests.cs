@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Microsoft.Extensions.Logging.Abstractions;
+using Raft.Actors.Client;
+using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Hosting;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.Client;
+
+/// <summary>Tests real servers whose handler is too slow for their load, and the measurements behind their decisions.</summary>
+public sealed class LoadSheddingTests
+{
+    private static readonly TimeSpan HandlerTime = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Spike_is_refused_as_not_done_while_an_operator_and_a_flow_get_through()
+    {
+        var ran = new ConcurrentQueue<int>();
+        await using var runtime = RaftRuntime.Start(
+            raft => raft.AddGroup("work", () => new Worker(ran)).UseTemporaryServer()
+                .ConfigureClients(static client => client with { Timeout = Timeout }),
+            loggers: NullLoggerFactory.Instance);
+        var client = runtime.GetClient("work");
+        await client.ApplyAsync(new Work(0), TimeSpan.FromMinutes(1));
+
+        var spike = Enumerable.Range(1, 2000).Select(number => FindFailureAsync(client.ApplyAsync(new Work(number)))).ToList();
+        await spike[100];
+        var flow = Source.From(Enumerable.Range(3000, 100).Select(static number => new Work(number)))
+            .Via(client.ApplyFlow<Work, int>(parallelism: 100))
+            .RunWith(Sink.Seq<(Work, int)>(), runtime.ActorSystem.Materializer());
+        await client.ApplyWithPolicyAsync(new Apply(new Work(-1)), OverloadPolicy.Overtake, default);
+        var failures = await Task.WhenAll(spike);
+
+        Assert.Equal(100, (await flow).Count);
+        Assert.InRange(failures.Count(static failure => failure is Overloaded { Outcome: RaftOutcome.NotDone }), 1700, 1900);
+        Assert.InRange(failures.Count(static failure => failure?.Outcome == RaftOutcome.Unknown), 0, 20);
+        var ranOfSpike = ran.Where(static number => number is > 0 and <= 2000).ToList();
+        Assert.DoesNotContain(ranOfSpike, number => failures[number - 1]?.Outcome == RaftOutcome.NotDone);
+        Assert.Equal(ranOfSpike.Order(), ranOfSpike);
+    }
+
+    [Fact]
+    public void Service_time_follows_slow_commands_at_once_but_is_not_sustained_by_one_pause()
+    {
+        var meter = new ServiceTimeMeter();
+        var fast = TimeSpan.FromMilliseconds(1);
+        for (var window = 0; window < 20; window++)
+        {
+            meter.Record(fast, commands: 100, TimeSpan.Zero);
+        }
+
+        meter.Record(TimeSpan.FromSeconds(3), commands: 1, TimeSpan.Zero);
+        Assert.Equal(new ServiceTime(TimeSpan.FromSeconds(3), fast / 100), meter.Read(TimeSpan.Zero));
+
+        meter.Record(10 * HandlerTime, commands: 10, TimeSpan.Zero);
+        Assert.Equal(new ServiceTime(HandlerTime, HandlerTime), meter.Read(TimeSpan.Zero));
+        Assert.Equal(default, meter.Read(TimeSpan.FromSeconds(6)));
+    }
+
+    [Fact]
+    public void Commit_rate_predicts_a_narrow_disk_but_ignores_the_latency_of_small_writes()
+    {
+        const int Mebibyte = 1024 * 1024;
+        var second = TimeSpan.FromSeconds(1);
+        var (narrow, distant) = (new CommitRate(), new CommitRate());
+        for (var write = 1; write <= 2; write++)
+        {
+            narrow.Record(Mebibyte, admittedAt: TimeSpan.Zero, now: write * second);
+            distant.Record(100, admittedAt: TimeSpan.Zero, now: write * second);
+        }
+
+        Assert.Equal(30 * second, narrow.Predict(30 * Mebibyte, 2 * second));
+        Assert.Equal(TimeSpan.Zero, distant.Predict(30 * Mebibyte, 2 * second));
+    }
+
+    private static async Task<RaftFailure?> FindFailureAsync(Task call) =>
+        (await Record.ExceptionAsync(() => call) as RaftRequestException)?.Failure;
+
+    public sealed record Work(int Number) : IRaftCommand<int>;
+
+    private sealed class Worker : TypedStateMachine<int>
+    {
+        public Worker(ConcurrentQueue<int> ran) => Command<Work, int>(work =>
+        {
+            ran.Enqueue(work.Number);
+            using var never = new ManualResetEventSlim(initialState: false, spinCount: 0);
+            never.Wait(HandlerTime);
+            return ++State;
+        });
+    }
+}
