@@ -8,6 +8,9 @@ internal interface IWatchRequest : INoSerializationVerificationNeeded
     /// <summary>The first revision to report, or 0 for changes from now on.</summary>
     long From { get; }
 
+    /// <summary>Returns a value that is equal for two requests if they watch the same keys.</summary>
+    object GetScope();
+
     /// <summary>Creates the props of the actor that runs the watch, as a child of the client's actor.</summary>
     Props CreateProps(RaftClient client);
 }

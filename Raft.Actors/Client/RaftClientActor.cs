@@ -141,8 +141,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
             case Tick.KeepAlive:
                 break;
-            case Terminated:
-                _watches--;
+            case Terminated terminated:
+                OnWatchStopped(terminated.ActorRef);
                 break;
             default:
                 Unhandled(message);

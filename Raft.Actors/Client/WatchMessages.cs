@@ -16,10 +16,12 @@ namespace Raft.Messages;
 /// <remarks>
 /// The subscriber receives <see cref="WatchStarted"/>, any number of <see cref="KeysChanged"/>, and finally
 /// <see cref="WatchEnded"/>. Their sender is the watch's own actor, which the subscriber can monitor with
-/// <c>Context.Watch</c>.
+/// <c>Context.Watch</c>. A request with the same subscriber and prefix replaces the earlier watch.
 /// </remarks>
 public sealed record Watch(IActorRef Subscriber, long From, ReadOnlyMemory<byte> Prefix = default) : IWatchRequest
 {
+    object IWatchRequest.GetScope() => Convert.ToHexString(Prefix.Span);
+
     Props IWatchRequest.CreateProps(RaftClient client) => Props.Create(() => new WatchActor(this, client.Settings));
 }
 
@@ -44,7 +46,8 @@ public sealed record KeysChanged(ImmutableArray<KeyChange> Changes, long Next);
 public sealed record ContinueWatch;
 
 /// <summary>
-/// The last message of a watch to its subscriber. It is not sent if the subscriber stops or sends <see cref="StopWatching"/>.
+/// The last message of a watch to its subscriber. It is not sent if the subscriber stops, sends <see cref="StopWatching"/>,
+/// or repeats its request.
 /// </summary>
 /// <param name="Next">The index from which to resume watching. All earlier changes were delivered.</param>
 /// <param name="End">The reason why the watch ended.</param>

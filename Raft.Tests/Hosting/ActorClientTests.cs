@@ -39,6 +39,45 @@ public sealed class ActorClientTests(ITestOutputHelper output)
         Assert.True(Assert.Single((await ExpectMsgAsync<RowsChanged<string, int>>()).Changes).IsRemoved);
     }
 
+    [Theory]
+    [InlineData("WatchTable")]
+    [InlineData("FollowTable")]
+    [InlineData("FollowTable with a range")]
+    [InlineData("Watch")]
+    public async Task Repeated_subscription_replaces_the_earlier_one_even_at_the_limit(string kind)
+    {
+        await using var runtime = Start(static settings => settings with { MaxWatches = 1 });
+        var client = runtime.GetClient("shelf");
+        await client.ApplyAsync(new Shelf.Add("tea", 1), Timeout);
+        var subscriber = CreateTestProbe();
+        var first = await SubscribeAsync();
+        await WatchAsync(first);
+
+        var second = await SubscribeAsync();
+
+        await ExpectTerminatedAsync(first);
+        Assert.NotEqual(first, second);
+        client.Actor.Tell(new FollowTable<string, int>(subscriber, Shelf.Table) { Range = static rows => rows.From("u") });
+        var other = await subscriber.FishForMessageAsync<object>(static message => message is WatchEnded, Timeout);
+        Assert.Contains(nameof(RaftClientSettings.MaxWatches), ((WatchEnded)other).Reason, StringComparison.Ordinal);
+
+        async Task<IActorRef> SubscribeAsync()
+        {
+            var from = "t";
+            var follow = new FollowTable<string, int>(subscriber, Shelf.Table);
+            client.Actor.Tell(kind switch
+            {
+                "WatchTable" => new WatchTable<string, int>(subscriber, Shelf.Table),
+                "FollowTable" => follow,
+                "Watch" => new Watch(subscriber, From: 0, new byte[] { 1 }),
+                _ => follow with { Range = rows => rows.From(from) },
+            });
+            var started = await subscriber.FishForMessageAsync<object>(static one => one is WatchStarted or WatchEnded, Timeout);
+            Assert.IsType<WatchStarted>(started);
+            return subscriber.LastSender;
+        }
+    }
+
     [Fact]
     public async Task Result_of_another_type_is_a_failure_whose_command_was_applied()
     {

@@ -117,8 +117,9 @@ public sealed class WatchActorTests : FakeServerTest
         Assert.Equal(WatchEnd.Refused, (await _subscriber.ExpectMsgAsync<WatchEnded>()).End);
 
         await Watch(5);
-        await Watch(5);
-        _client.Tell(new Watch(_subscriber, 5));
+        _client.Tell(new Watch(_subscriber, 5, new byte[] { 1 }));
+        await _subscriber.ExpectMsgAsync<WatchStarted>();
+        _client.Tell(new Watch(_subscriber, 5, new byte[] { 2 }));
         Assert.Equal(WatchEnd.Refused, (await _subscriber.ExpectMsgAsync<WatchEnded>()).End);
     }
 

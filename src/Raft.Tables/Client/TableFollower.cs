@@ -17,16 +17,19 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
     private TimeSpan _failingSince;
 
     /// <inheritdoc cref="ITableWatcher.FollowAsync"/>
+    /// <summary>Returns the keys that the application's function selects.</summary>
+    public static KeyRange SelectKeys(Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? range) => range is null
+        ? KeyRange.All
+        : range(new Table<TKey, TRow>())?.TableKeys
+            ?? throw new ArgumentException("it must narrow its argument, as in rows => rows.From(7)", nameof(range));
+
     public static async IAsyncEnumerable<TableUpdate<TKey, TRow>> RunAsync(
         IWatchSource source,
         string table,
         Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? range,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var keys = range is null
-            ? KeyRange.All
-            : range(new Table<TKey, TRow>())?.TableKeys
-                ?? throw new ArgumentException("it must narrow its argument, as in rows => rows.From(7)", nameof(range));
+        var keys = SelectKeys(range);
         var follower = new TableFollower<TKey, TRow>(source, table, keys, cancellationToken);
         while (true)
         {

@@ -19,10 +19,13 @@ namespace Raft.Messages;
 /// <remarks>
 /// The subscriber receives <see cref="WatchStarted"/> once the watch has its position, and then
 /// <see cref="RowsChanged{TKey, TRow}"/> messages. It must respond to each with <see cref="ContinueWatch"/>. If the watch cannot
-/// start or go on, the subscriber receives <see cref="WatchEnded"/>.
+/// start or go on, the subscriber receives <see cref="WatchEnded"/>. A request of the same type with the same subscriber and
+/// table replaces the earlier watch.
 /// </remarks>
 public sealed record WatchTable<TKey, TRow>(IActorRef Subscriber, string Table, long From = 0) : IWatchRequest
 {
+    object IWatchRequest.GetScope() => Table;
+
     Props IWatchRequest.CreateProps(RaftClient client) => TableWatchActor.Props(this, client, ReadAsync(client));
 
     private async IAsyncEnumerable<WatchStep> ReadAsync(
@@ -59,7 +62,8 @@ public sealed record RowsChanged<TKey, TRow>(ImmutableArray<Change<TKey, TRow>> 
 /// <remarks>
 /// The subscriber receives <see cref="WatchStarted"/>, and then <see cref="TableUpdate{TKey, TRow}"/> messages. It must respond
 /// to each with <see cref="ContinueWatch"/>. If the watch cannot start or go on, the subscriber receives
-/// <see cref="WatchEnded"/>, and may follow the table again.
+/// <see cref="WatchEnded"/>, and may follow the table again. A request of the same type with the same subscriber, table and range
+/// replaces the earlier watch.
 /// </remarks>
 public sealed record FollowTable<TKey, TRow>(IActorRef Subscriber, string Table) : IWatchRequest
     where TKey : notnull
@@ -69,6 +73,22 @@ public sealed record FollowTable<TKey, TRow>(IActorRef Subscriber, string Table)
     public Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? Range { get; init; }
 
     long IWatchRequest.From => 0;
+
+    // A restarted actor passes a new delegate, so the keys that it selects are compared.
+    object IWatchRequest.GetScope()
+    {
+        try
+        {
+            var keys = TableFollower<TKey, TRow>.SelectKeys(Range);
+            var end = keys.Before is null ? null : Convert.ToHexString(keys.Before);
+            return (Table, Convert.ToHexString(keys.From), end, keys.IsDescending);
+        }
+        catch (Exception failure)
+        {
+            // The application's code must not stop the client. The watch fails in the same way, and reports that.
+            return failure;
+        }
+    }
 
     Props IWatchRequest.CreateProps(RaftClient client)
     {
