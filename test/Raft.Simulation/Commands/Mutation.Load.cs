@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Commands;
 
-/// <summary>The bugs in checks that could not run, around lost files, and under overload.</summary>
+/// <summary>The bugs in checks that could not run, around lost files, under overload, and in rare situations.</summary>
 internal sealed partial record Mutation
 {
     private const string WithoutFiles = "Node/RaftNode.LostFiles.cs";
@@ -19,6 +19,23 @@ internal sealed partial record Mutation
             with { Needs = "ledger" },
         ForProduct("overload: the status does not say so", "Node/NodeStatusReporter.cs",
             "leader?.Admission.Shedder.Problem", "null")
+            with { Needs = "ledger" },
+    ];
+
+    private static IEnumerable<Mutation> Overlooked =>
+    [
+        new("overlooked: a snapshot keeps the discarded log's configurations", "Node/State/NodeState.cs",
+            "discardsLog: true", "discardsLog: false"),
+        new("overlooked: a late TimeoutNow starts an election", "Node/RaftNode.Follower.cs",
+            "if (isFromOwnLeader && _state.IsVoter", "if (_state.IsVoter"),
+        new("overlooked: a bootstrap gives up on a silent member", "Node/Identity/GroupBootstrapper.cs",
+            "_planned.Voters.All(_votes.ContainsKey);",
+            "(_planned.Voters.All(_votes.ContainsKey) || state.Now - _startedAt > TimeSpan.FromMinutes(2));"),
+        ForProduct("overlooked: a replica that is down loses its side of a dispute", "StateMachine/Verifying/CheckRules.cs",
+            "if (Unresolved?.Find(check.ServerId, check.Journal) is { Outcome: ReplicaOutcome.Differs })", "if (Index < 0)")
+            with { Needs = "ledger,divergence" },
+        ForProduct("overlooked: a recovery with a slow clock repeats revisions", "Api/StateMachines/Epoch.cs",
+            "return lastKnown + BlindJump + (clock % BlindJump);", "return lastKnown + 1;")
             with { Needs = "ledger" },
     ];
 }

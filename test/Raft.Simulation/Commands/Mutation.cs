@@ -475,6 +475,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. TypedTimers,
         .. SlowServers,
         .. Unchecked,
+        .. Overlooked,
         .. VerdictInputs,
         .. JournalReads,
         .. LowLevel,

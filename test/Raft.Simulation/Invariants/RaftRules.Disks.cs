@@ -35,7 +35,8 @@ internal sealed partial class RaftRules
 
     /// <summary>
     /// Checks that a leader appends no write when it must know that every voter's disk is low: they have been since before its
-    /// election, and it has led for long enough, by its own clock, to have heard from each or to have given up on it.
+    /// election, and it has led for long enough, by its own clock, to have heard from each or to have given up on it. A leader
+    /// that is removing itself knows no voter's disk if they are all silent, and may append then (consensus seed 10300001940).
     /// </summary>
     private void CheckDiskReserve(ServerId leader, in NodeObservation? before, in NodeObservation now)
     {
@@ -50,6 +51,7 @@ internal sealed partial class RaftRules
         {
             if (_lowSince.Count > 0 && EntryOf(leader, now.Log, index) is { Kind: EntryKind.Command } entry
                 && entry.Timestamp - start.Timestamp > 2 * settings.HeartbeatTimeout.TotalMilliseconds
+                && now.Configuration.IsVoter(leader)
                 && now.Configuration.Voters.All(voter => _lowSince.TryGetValue(voter, out var since) && since < start.Time)
                 && RegisterMachine.IsWrite(RegisterCommand.Parse(entry.Data.Bytes.Span).Kind))
             {

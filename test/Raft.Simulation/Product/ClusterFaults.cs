@@ -244,8 +244,7 @@ internal static class ClusterFaults
         run.Begin($"{server}");
         foreach (var replica in replicas)
         {
-            replica.Divergence = new Divergence(cluster.NextNumber(), replica.Group);
-            replica.Group.Service.Divergences.Add(replica.Divergence);
+            Diverge(replica);
 
             // Copies are mostly taken from the leader.
             if (run.Random.Chance(0.5) && replica.Group.Leader is { } leader)
@@ -262,6 +261,12 @@ internal static class ClusterFaults
 
         await run.WaitAsync();
         replicas.ForEach(static replica => replica.Divergence = null);
+    }
+
+    public static void Diverge(Replica replica)
+    {
+        replica.Divergence = new Divergence(replica.Cluster.NextNumber(), replica.Group);
+        replica.Group.Service.Divergences.Add(replica.Divergence);
     }
 
     private static async Task StopAsync(StepRun run, List<ServerId> servers)

@@ -179,6 +179,11 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await ledger.Spikes.CheckAsync();
         }
 
+        if (service is LedgerService staged && FindUnhealthy(service) is null && await new StagedEndings(staged).TryRunAsync())
+        {
+            return;
+        }
+
         if (FindUnhealthy(service) is null)
         {
             await new LostFileRules(service).CheckAsync();

@@ -22,6 +22,7 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
     private long _inspectedTo;
     private long _recoveries;
     private bool _isDisputed;
+    private ConsistencyCheck? _lastResult;
 
     public Service Service => service;
 
@@ -208,10 +209,14 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
             _recoveries = recoveries;
             _inspectedTo = node.Log.LastIndex;
             _isDisputed = false;
+            _lastResult = null;
         }
 
         while (recoveries == _recoveries && Math.Max(_inspectedTo, node.Log.BaseIndex) < node.CommitIndex)
         {
+            // An entry that is skipped here may have been a result.
+            var isSkipped = _inspectedTo < node.Log.BaseIndex || node.Log.SlotAt(_inspectedTo + 1).Entry is null;
+            _lastResult = isSkipped ? null : _lastResult;
             _inspectedTo = Math.Max(_inspectedTo, node.Log.BaseIndex) + 1;
             if (node.Log.SlotAt(_inspectedTo).Entry is not { } entry)
             {
@@ -239,6 +244,7 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
         }
 
         _isDisputed = check.Outcome == CheckOutcome.NoMajority;
+        _lastResult = check;
     }
 
     private string? FindViolation(ConsistencyCheck check)
@@ -260,10 +266,18 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
             return "the no-majority alarm ended without a decision";
         }
 
+        if (_isDisputed && check.Outcome == CheckOutcome.NoMajority && check.Replicas.Any(HasLostItsSide))
+        {
+            return "a replica has lost its side of a dispute by being absent";
+        }
+
         var isCorrectOutvoted = check.Replicas.Any(one => one.Outcome == ReplicaOutcome.Outvoted && !HasDiverged(one));
         return isCorrectOutvoted && !service.Divergences.Exists(static one => one.IsAccepted)
             ? "a correct state was outvoted"
             : null;
+
+        bool HasLostItsSide(ReplicaCheck listed) => listed is { Hash: null, Outcome: not ReplicaOutcome.Differs }
+            && _lastResult?.Find(listed.ServerId, listed.Journal) is { Outcome: ReplicaOutcome.Differs };
 
         bool HasDiverged(ReplicaCheck listed) => _replicas.Values.Any(
             one => one.Id == listed.ServerId && one.DivergedViewAt >= _checkStarts.GetValueOrDefault(check.Index));
