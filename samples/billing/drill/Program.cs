@@ -26,9 +26,13 @@ await servers.AwaitLogAsync("raised the group's command version to 1");
 await StepAsync("Killing the leader", servers.KillLeaderAsync);
 
 Console.WriteLine("Restoring the backup from before the migration.");
-servers.RepeatsTimeouts = true;
-await servers.ControlAsync("backup", "restore", servers.BackupFile, "--yes");
-customers.ExpectOnly(backedUp);
+var restoreTime = await servers.RepeatTimeoutsAsync(async () =>
+{
+    await servers.ControlAsync("backup", "restore", servers.BackupFile, "--yes");
+    customers.ExpectOnly(backedUp);
+    await customers.AwaitProgressAsync();
+});
+Console.WriteLine($"Restored {backedUp.Count} invoices, and served orders again, in {restoreTime.TotalSeconds:0.0} s.");
 await StepAsync("Killing the leader", servers.KillLeaderAsync);
 Console.WriteLine(await customers.StopAsync());
 

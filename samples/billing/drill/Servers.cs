@@ -9,6 +9,8 @@ namespace Samples.Billing.Drill;
 /// <summary>Three processes of the service, behind what a load balancer would do.</summary>
 internal sealed class Servers : IDisposable
 {
+    private static readonly TimeSpan MaxRestoreTime = TimeSpan.FromSeconds(20);
+
     private readonly string _directory = Directory.CreateTempSubdirectory("billing-").FullName;
     private readonly Dictionary<int, Process> _processes = [];
     private readonly ConcurrentQueue<string> _log = new();
@@ -17,16 +19,23 @@ internal sealed class Servers : IDisposable
     private readonly List<int> _inService = [];
     private readonly int[] _requests = new int[4];
     private readonly int[] _kills = new int[4];
+    private volatile Stopwatch? _restoring;
 
     public int Release { get; private set; }
 
-    /// <summary>
-    /// Whether a request that timed out is repeated. After the restore of an older release's backup, requests wait until the
-    /// servers have checked its rows, and on a slow machine that takes longer than their timeout.
-    /// </summary>
-    public bool RepeatsTimeouts { get; set; }
-
     public string BackupFile => Path.Combine(_directory, "billing.raftbackup");
+
+    /// <summary>
+    /// Runs a restore, during which a request that timed out is repeated. Requests wait until the servers have checked the rows
+    /// of an older release's backup, and on a slow machine that can outlast their timeout. Returns how long it all took.
+    /// </summary>
+    public async Task<TimeSpan> RepeatTimeoutsAsync(Func<Task> restore)
+    {
+        var elapsed = _restoring = Stopwatch.StartNew();
+        await restore();
+        _restoring = null;
+        return elapsed.Elapsed;
+    }
 
     public static async Task AwaitAsync(string what, Func<Task<bool>> condition)
     {
@@ -58,7 +67,7 @@ internal sealed class Servers : IDisposable
             var content = body is null ? null : JsonContent.Create(body);
             var response = await _http.SendAsync(new HttpRequestMessage(method, UrlOf(server) + path) { Content = content });
             var hasTimedOut = response.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout;
-            return hasTimedOut && RepeatsTimeouts ? await SendAsync(method, path, body) : response;
+            return hasTimedOut && _restoring?.Elapsed < MaxRestoreTime ? await SendAsync(method, path, body) : response;
         }
         catch (HttpRequestException) when (Volatile.Read(ref _kills[server]) != kills)
         {
