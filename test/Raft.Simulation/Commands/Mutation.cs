@@ -480,6 +480,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. Outbox,
         .. TypedTimers,
         .. SlowServers,
+        .. Unchecked,
+        .. Overlooked,
         .. VerdictInputs,
         .. JournalReads,
         .. LowLevel,

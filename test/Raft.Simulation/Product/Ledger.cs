@@ -48,6 +48,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         }
 
         CheckClock(command);
+        service.Spikes.Run(replica, command.Value);
         State = State with { Revision = command.Revision, Divergence = replica?.Divergence?.Id ?? State.Divergence };
         service.OnHeld(replica, State.Divergence);
         if ((command.Value as string)?.Split(' ') is not [var key, var write])
@@ -85,7 +86,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
             replica.DivergedViewAt = service.Cluster.Now;
         }
 
-        replica?.MayFailCallback();
+        replica?.MayFailView();
 
         // The padding differs between replicas, so that chunks of their snapshots cannot be combined.
         var view = new View(State, State.Revision == 0 ? 0 : random.Next(200), service.Encoding, replica, this);
@@ -132,7 +133,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
             replica?.MayHitDamage(1);
-            replica?.MayFailCallback();
+            replica?.MayFailRead();
             if (replica?.Group.Service is LedgerService ledger && ledger.IsUnstorable(replica))
             {
                 throw new NotSupportedException("a member has no serializer");
