@@ -85,6 +85,10 @@ internal sealed class ArchiveRules(Service service, ArchiveSettings settings)
         Cluster.Coverage.Add("archived object deleted");
         var stored = StoredObject.TryParse(key)!;
         var writer = _writers[key];
+        if (stored.IsBase && writer == deleter && Cluster.Bucket.Damaged.Contains(key))
+        {
+            return;
+        }
 
         // A copy that has all that the store has may as well be the cluster itself, after a move to other machines.
         if (writer != deleter && deleter is not { MayBeOriginal: true })

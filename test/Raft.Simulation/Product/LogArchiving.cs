@@ -398,7 +398,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             || (Settings.BaseInterval < TimeSpan.FromMinutes(1) && Mentions(ofRetention))
             || (_isRestoringLoss && target == ArchiveTarget.Latest && Mentions(ofLoss))
             || (target.Time is not null && Mentions("does not cover"))
-            || (Cluster.Bucket.HasDamagedObject && !isFinal && Mentions("cannot be used"))
+            || (Cluster.Bucket.Damaged.Count > 0 && !isFinal && Mentions("cannot be used"))
             || (Cluster.Clocks.HaveStepped && Mentions("could mean any index"))
             || (HasHadCopy && target != ArchiveTarget.Latest && Mentions("two copies of the cluster"));
 

@@ -17,7 +17,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     /// <summary>The objects as they are, at once and without faults.</summary>
     public IObjectStore Truth => new Connection(this, isAlive: null);
 
-    public bool HasDamagedObject { get; private set; }
+    /// <summary>The keys of the objects that it has ever truncated.</summary>
+    public HashSet<string> Damaged { get; } = [];
 
     public static async Task FailAsync(StepRun run)
     {
@@ -64,14 +65,14 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         _keys.Remove(key);
     }
 
-    private byte[] MayTruncate(byte[] content)
+    private byte[] MayTruncate(string key, byte[] content)
     {
         if (cluster.IsHealed || content.Length == 0 || !_random.Chance(_faults.TruncationRate))
         {
             return content;
         }
 
-        HasDamagedObject = true;
+        Damaged.Add(key);
         return content[.._random.Next(content.Length)];
     }
 
@@ -115,7 +116,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
         {
             using var content = new MemoryStream();
             await write(content);
-            var bytes = bucket.MayTruncate(content.ToArray());
+            var bytes = bucket.MayTruncate(key, content.ToArray());
             OnPut?.Invoke(key);
             await CallAsync(() => bucket.Store(key, bytes), isWrite: true, cancellationToken);
         }

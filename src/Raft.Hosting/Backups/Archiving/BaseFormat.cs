@@ -28,23 +28,27 @@ internal static class BaseFormat
     /// <param name="id">The backup's ID.</param>
     /// <param name="header">The header.</param>
     /// <param name="image">The blocks of the replica's image, positioned at the first.</param>
+    /// <param name="readLastOffset">See <see cref="GroupBackup.ReadLastOffset"/>.</param>
     /// <param name="describeAsync">Returns the group for the manifest. If it throws, the base stays incomplete.</param>
     /// <param name="cancellationToken">Cancels the write.</param>
     public static async Task WriteAsync(
         Stream output, Guid id, BaseHeader header, IAsyncEnumerator<ReadOnlyMemory<byte>> image,
-        Func<BlockDigest, Task<BackupGroup>> describeAsync, CancellationToken cancellationToken)
+        Func<ReadOnlyMemory<byte>, long>? readLastOffset, Func<BlockDigest, long?, Task<BackupGroup>> describeAsync,
+        CancellationToken cancellationToken)
     {
         var records = new ArchiveWriter(output);
         await records.WriteAsync(RecordKind.Header, ArchiveFormat.Write(id), cancellationToken).ConfigureAwait(false);
         await records.WriteAsync(RecordKind.Part, ArchiveFormat.Write(header), cancellationToken).ConfigureAwait(false);
         var separators = 0;
         var state = default(BlockDigest);
+        long? lastOffset = null;
         do
         {
             await records.WriteAsync(RecordKind.Block, image.Current, cancellationToken).ConfigureAwait(false);
             if (separators == Separators)
             {
                 state = state.Add(image.Current.Span);
+                lastOffset ??= readLastOffset?.Invoke(image.Current);
             }
             else if (image.Current.IsEmpty && ++separators == Separators)
             {
@@ -53,7 +57,7 @@ internal static class BaseFormat
         }
         while (await image.MoveNextAsync().ConfigureAwait(false));
 
-        var group = await describeAsync(state).ConfigureAwait(false);
+        var group = await describeAsync(state, lastOffset).ConfigureAwait(false);
         var time = group.Part.Time!.Value;
         var manifest = new BackupManifest(id, time, time, [group]);
         await records.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);

@@ -73,14 +73,16 @@ internal sealed class BaseWriter(ArchivedGroup group, TimelineFolder folder, App
         await folder.WriteAsync(stored, WriteContentAsync, stopping).ConfigureAwait(false);
         return stored;
 
-        Task WriteContentAsync(Stream output) => BaseFormat.WriteAsync(output, id, header, image, DescribeAsync, stopping);
+        Task WriteContentAsync(Stream output) =>
+            BaseFormat.WriteAsync(output, id, header, image, group.Backup.ReadLastOffset, DescribeAsync, stopping);
 
-        async Task<BackupGroup> DescribeAsync(BlockDigest state)
+        async Task<BackupGroup> DescribeAsync(BlockDigest state, long? lastOffset)
         {
             var part = new BackupPart(BaseFormat.StatePart, head.Index, head.Version, state.Bytes, state.Checksum)
             {
                 Time = stored.Moment.Time,
                 LogTime = export.LogTime,
+                LastOffset = lastOffset,
             };
             return new BackupGroup(group.Name, part)
             {
