@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Storage.Log;

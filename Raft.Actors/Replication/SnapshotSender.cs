@@ -1,6 +1,5 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Serialization;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Microsoft.Extensions.Logging.Abstractions;
-using Raft.Actors.Client;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Hosting;

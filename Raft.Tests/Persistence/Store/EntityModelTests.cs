@@ -1,4 +1,3 @@
-using Raft.Persistence.Messages;
 using Raft.Persistence.Store.Sqlite;
 using Raft.TestKit.World;
 using Raft.Tests.Infrastructure;

@@ -1,4 +1,3 @@
-using Raft.Actors.Client;
 using Raft.Messages;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;

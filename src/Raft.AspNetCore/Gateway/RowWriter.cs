@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Raft.Actors.Client;
 using Raft.Messages;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;

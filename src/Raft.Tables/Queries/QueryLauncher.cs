@@ -65,7 +65,7 @@ internal sealed class QueryLauncher(
     /// <summary>Returns whether a snapshot or a restore has replaced the rows that a query reads, and keeps in memory.</summary>
     public bool IsOutdated(QueryRun run) => typed.Rows.StoreIdentity != run.Origin.StoreIdentity;
 
-    private QueryOutcome? Prepare(PendingQuery query)
+    private QueryOutcome.NotReady? Prepare(PendingQuery query)
     {
         if (typed.Machine.FindQueryObstacle() is { } obstacle)
         {

@@ -16,7 +16,8 @@ internal sealed partial record Mutation
         ForArchive("a segment that was not stored counts", LogArchiver,
             "            await writer.WriteAsync(log, stopping).ConfigureAwait(false);",
             "            await ((Task)writer.WriteAsync(log, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);"
-                + "Observe(leading, leading.Maintenance.Coverage, new(writer.LastIndex, readAt, default)); return Settings.Interval;",
+                + "Observe(leading, leading.Maintenance.Coverage, new(writer.LastIndex, readAt, default));"
+                + "return Settings.Interval;",
             "bad bucket"),
         ForArchive("the retention ignores the age of a base", Retention,
             ">= Math.Max(retention, bases[expired].Retention)", ">= 0"),

@@ -13,7 +13,7 @@ internal sealed partial record Mutation
         ForProduct("lost files: the server stays in its group", WithoutFiles,
             "BecomeInactive(WithoutFiles);", "BecomeFollower(default);"),
         ForProduct("lost files: the archiver is not served", WithoutFiles,
-            "_archive.OnRead(read, staleness: TimeSpan.Zero);", "_ = read;"),
+            "_archive.OnRead(read, staleness: TimeSpan.Zero, clockOffset: null);", "_ = read;"),
         ForProduct("overload: the leader sheds nothing", "Node/Leader/Proposals/AdmissionController.cs",
             "!isTimed && Shedder.GetRefusal(proposal)", "isTimed && Shedder.GetRefusal(proposal)")
             with { Needs = "ledger" },

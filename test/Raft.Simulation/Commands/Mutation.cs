@@ -134,7 +134,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "_clock.Stamp(_state.Now + _state.SkippedTime())",
             "Akka.Actor.Internal.InternalCurrentActorCellKeeper.Current.System.Scheduler.Now.ToUnixTimeMilliseconds()"),
         new("a new leader's timestamps start from the wall clock alone", "Node/Leader/Tracking/LeaderState.cs",
-            "new LogClock(wallClock, lastTimestamp,", "new LogClock(wallClock, 0,"),
+            "new LogClock(wallClock, Math.Max(lastTimestamp, snapshotTimestamp),", "new LogClock(wallClock, 0,"),
         new("commands of expired sessions applied", "StateMachine/Sessions/SessionTable.cs",
             "            return SessionVerdict.Reply(new SessionExpired(request.SessionId));\n        }\n\n        var isKnown",
             "            return SessionVerdict.Apply;\n        }\n\n        var isKnown"),

@@ -3,7 +3,6 @@ using Raft.Actors.Servers.Maintenance;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.TestKit.Servers;
-using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
@@ -19,8 +18,8 @@ internal sealed class ClusterCopy
     private readonly LedgerService _service;
     private readonly Dictionary<ServerId, RaftEnvironment> _environments = [];
     private readonly Dictionary<ServerId, LogArchiver> _archivers = [];
-    private readonly CancellationTokenSource _stopping = new();
     private readonly RaftClient _client;
+    private CancellationToken _stopping;
 
     private ClusterCopy(LedgerService service)
     {
@@ -86,6 +85,8 @@ internal sealed class ClusterCopy
 
     private async Task RunAsync(List<ServerId> servers, TimelineEnd? ahead)
     {
+        using var stopping = new CancellationTokenSource();
+        _stopping = stopping.Token;
         _service.Archiving!.HasHadCopy = true;
         Hosts.Processes.FindAll(process => servers.Contains(process.Id)).ForEach(static process => process.StartProcess());
         var until = Cluster.Now + TimeToNotice;
@@ -105,7 +106,7 @@ internal sealed class ClusterCopy
         }
 
         Hosts.Processes.ForEach(static process => process.Kill());
-        _stopping.Cancel();
+        stopping.Cancel();
     }
 
     private void RecoverOffline(ServerId survivor)
@@ -133,6 +134,6 @@ internal sealed class ClusterCopy
         var archiver = new LogArchiver(group, Hosts.Network.SupervisorOf(incarnation));
         _archivers[server.Id] = archiver;
         _environments[server.Id].Metrics.DescribeArchive = archiver.Describe;
-        Cluster.Spawn(() => archiver.RunAsync(_stopping.Token));
+        Cluster.Spawn(() => archiver.RunAsync(_stopping));
     }
 }

@@ -3,7 +3,6 @@ using Raft.Actors.Protocol.Serialization;
 using Raft.Tables;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;
-using Raft.Tables.Transactions;
 using Raft.TestKit.Transactions;
 using Raft.TestKit.World;
 

@@ -478,7 +478,7 @@ internal static class Samples
             new EntriesAppended(
                 [new LogEntry(9, 1, EntryKind.Configuration, ConfigurationCodec.Encode(VersionedServers), default, 0)])),
         ("SnapshotCompleted/version", new SnapshotCompleted(
-            [new StoredSnapshot(new SnapshotDescriptor(130, 300, VersionedServers, 130, 9, 7) { Timestamp = 5000 }, 3, 2, 65_536)],
+            [new StoredSnapshot(new SnapshotDescriptor(130, 300, VersionedServers, 130, 9, 7) { Timestamp = 50 }, 3, 2, 65_536)],
             false, 300, new ServerId("n2"))
         {
             Journal = Journal,

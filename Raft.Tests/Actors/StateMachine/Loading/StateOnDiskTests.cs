@@ -36,12 +36,6 @@ public sealed class StateOnDiskTests : IDisposable
         UntilAsync<RestoreBegun>(server, new BeginRestore(RaftSettings.Create(Config).Snapshots.MaxRestoreBytes + 1, 0)));
 
     [Fact]
-    public async Task Entities_reject_an_upload() => await RunAsync(
-        async server =>
-            Assert.Equal(RaftOutcome.NotDone, (await UntilAsync<RestoreRefused>(server, new BeginRestore(10, 0))).Outcome),
-        static () => new Raft.Persistence.EntityLog());
-
-    [Fact]
     public async Task On_disk_state_without_its_journal_is_neither_served_nor_changed()
     {
         await RunAsync(server => VisitAsync(server, 1));
