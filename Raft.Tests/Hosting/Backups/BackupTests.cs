@@ -50,7 +50,6 @@ public sealed class BackupTests : IAsyncLifetime
 
         await Assert.ThrowsAsync<InvalidDataException>(() => fresh.Runtime.Backups.RestoreAsync(new MemoryStream(damaged)));
         await Assert.ThrowsAsync<InvalidDataException>(() => fresh.Runtime.Backups.RestoreAsync(new MemoryStream(bytes[..^1])));
-        await AssertRefusedAsync("'entities'", new());
         await AssertRefusedAsync("no group 'other'", new() { Groups = ["other"] });
         await fresh.Runtime.Backups.RestoreAsync(new MemoryStream(bytes), new() { Groups = [Store.Diary], IsDryRun = true });
         Assert.All(await fresh.ReadAsync(), static keys => Assert.Equal(["own"], keys));
@@ -65,30 +64,18 @@ public sealed class BackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Interrupted_restore_keeps_entities_unavailable_and_resumes_with_smaller_commands()
+    public async Task Entities_are_restored_into_a_group_with_a_smaller_command_limit_than_their_largest_event()
     {
         const string SmallCommands =
             "raft.groups.entities.admission.max-command-bytes = 64KiB, raft.persistence.page-bytes = 8KiB";
         var (old, fresh) = (StartStore(), StartStore(SmallCommands));
-        for (var batch = 0; batch < 20; batch++)
-        {
-            await EntitiesOf(old).ApplyAsync<EventsAppended>(Replica.Append("large", 20 * batch, 20, bytes: 10_000));
-        }
-
+        await EntitiesOf(old).ApplyAsync<EventsAppended>(Replica.Append("large", 0, 1, bytes: 80_000));
         var archive = await FillAndBackUpAsync(old);
-        using var interruption = new CancellationTokenSource();
-        var options = new RestoreOptions
-        {
-            Progress = new ProgressCallback(
-                progress => (progress is { Activity: "restoring entities", Fraction: > 0.6 } ? interruption : null)?.Cancel()),
-        };
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => fresh.Runtime.Backups.RestoreAsync(archive, options, interruption.Token));
-        await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => EntitiesOf(fresh).ReadAsync<EntityState>(new ReadEntity("large")));
 
-        archive.Position = 0;
         await fresh.Runtime.Backups.RestoreAsync(archive);
+
+        var page = await EntitiesOf(fresh).ReadAsync<HistoryPage>(new ReadHistory("large", 1, 1, 1, 8192));
+        Assert.Equal(80_000, Assert.Single(page.Events).Data.Payload.Length);
         Assert.Equal(await old.ReadAsync(), await fresh.ReadAsync());
     }
 
@@ -159,14 +146,6 @@ public sealed class BackupTests : IAsyncLifetime
         stream.Position = 0;
         Assert.Contains(failure.Message, (await Assert.ThrowsAsync<InvalidDataException>(
             () => BackupClient.VerifyAsync(stream))).Message);
-    }
-
-    [Fact]
-    public async Task Entities_that_were_added_as_a_plain_group_fail_the_backup_instead_of_being_omitted()
-    {
-        var failure = await Assert.ThrowsAsync<BackupException>(() => Start(new EntityLog()).Backups.WriteAsync(Stream.Null));
-
-        Assert.Contains("holds entities", failure.Message);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;

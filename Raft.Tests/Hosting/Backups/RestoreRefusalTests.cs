@@ -32,19 +32,6 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
-    public async Task Event_above_the_command_limit_is_refused()
-    {
-        await using var source = Start(static raft => raft.AddPersistence());
-        await using var target = Start(static raft => raft.AddPersistence()
-            .AddHocon("raft.groups.entities.admission.max-command-bytes = 64KiB, raft.persistence.page-bytes = 8KiB"));
-        await RaftPersistence.Get(source).Group.ApplyAsync<EventsAppended>(Replica.Append("large", 0, 1, bytes: 80_000));
-
-        await AssertRefusedAsync(source, target, "max-command-bytes");
-
-        await RaftPersistence.Get(target).Group.ApplyAsync<EventsAppended>(Replica.Append("own", 0, 1));
-    }
-
-    [Fact]
     public async Task Dry_run_reports_an_archive_of_another_cluster()
     {
         await using var source = Start(static _ => { });

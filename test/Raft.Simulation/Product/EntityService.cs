@@ -92,13 +92,21 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
 
     private static long WriteOf(StoredEvent stored) => BitConverter.ToInt64(stored.Data.Payload.Span);
 
-    /// <summary>Starts two incarnations of one entity. The idle one often finds that the other has passed a rewind.</summary>
+    /// <summary>
+    /// Starts three incarnations of one entity, of which one reads from its own server. The idle ones often find that the busy
+    /// one has passed a rewind.
+    /// </summary>
     private void StartResidents()
     {
         var random = SeededRandom.Stream(Cluster.World.Seed, $"{Name} residents");
-        foreach (var idleSeconds in (int[])[2, 10])
+        var server = Hosts.Processes[random.Next(Cluster.Plan.Servers)].Address;
+        var ownServer = new CallbackActorRef(
+            Cluster.World, new RootActorPath(Address.Parse(server)),
+            (request, sender) => Hosts.Connect(default, server).Tell(request, sender));
+        var inServer = new EntityClient(_settings, Connect(ClientSettings), [], System.Scheduler, ownServer);
+        foreach (var (client, idleSeconds) in new[] { (_client, 2), (_client, 10), (inServer, 10) })
         {
-            var entity = new ResidentEntity(Cluster, _client, random);
+            var entity = new ResidentEntity(Cluster, client, random);
             Cluster.Spawn(async () =>
             {
                 while (true)

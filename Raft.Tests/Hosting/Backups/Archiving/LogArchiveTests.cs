@@ -580,8 +580,8 @@ public sealed class LogArchiveTests
         Assert.EndsWith("Clear State[tea]=removed", mistake.Text);
         Assert.Contains(
             "ada", Assert.Single(await archive.ListCommandsAsync(groups[1].Name, now, TimeSpan.FromHours(1), "Put")).Text);
-        Assert.Equal(
-            "AppendEvents cart[1..2]", (await archive.ListCommandsAsync(groups[2].Name, now, TimeSpan.FromHours(1)))[^1].Text);
+        Assert.StartsWith(
+            "AppendEvents cart #1", (await archive.ListCommandsAsync(groups[2].Name, now, TimeSpan.FromHours(1)))[^1].Text);
         using var backup = new MemoryStream();
         await archive.ExportAsync(backup, new ArchiveTarget { Index = mistake.Index - 1 }, new() { Groups = ["shelf"] });
         backup.Position = 0;

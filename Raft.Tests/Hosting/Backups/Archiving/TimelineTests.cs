@@ -75,6 +75,7 @@ public sealed class TimelineTests
             await cluster.WriteAsync(key);
             await cluster.WaitUntilArchivedAsync();
             await cluster.RestartAsync(losesDisks: true);
+            await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
             await cluster.RestoreAsync(ArchiveTarget.Latest);
         }
 

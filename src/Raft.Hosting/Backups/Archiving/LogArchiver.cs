@@ -478,7 +478,7 @@ internal sealed class LogArchiver
                 + $"archive close --group {_group.Name} --timeline {rival.Timeline.Name}'";
         }
 
-        return _isLagKnown ? null : "the log archive is catching up after a restart";
+        return _isLagKnown ? null : "the log archive has not caught up with the log yet";
     }
 
     private void Report(string failure)
