@@ -86,8 +86,11 @@ internal static class BackupCommands
             parsed,
             isDryRun ? "checking" : "restoring",
             report => SendAsync(new Uri(url, query), manifest, stored, codec, isDryRun, report));
+        var preview = manifest.Groups.All(static group => group.IsForWaitingGroup)
+            ? "would be restored into these new groups. If its cluster still runs, stop here, and rehearse on a copy of the store"
+            : "would replace these groups, and their current state would be lost";
         var heading = isDryRun
-            ? $"{name} would replace these groups, and their current state would be lost"
+            ? $"{name} {preview}"
             : $"{name}: restored";
         await PrintAsync(options, parsed, result, heading);
         foreach (var advice in AdviceOnEntities(result))

@@ -56,7 +56,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     private string? ArchiveMismatch => (
         from one in Groups
         from member in one.Members
-        let problem = FindArchiveMismatch(one.Leader?.Archive, member.Status?.Archive)
+        let problem = FindArchiveMismatch(one.Leader?.Archive, member.Status)
         where problem is not null
         select $"But in {one.Name}, {member.Server.Id} reports that {problem}.").FirstOrDefault();
 
@@ -136,14 +136,14 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         };
     }
 
-    private static string? FindArchiveMismatch(ArchiveStatus? leaders, ArchiveStatus? members)
+    private static string? FindArchiveMismatch(ArchiveStatus? leaders, RaftStatus? member)
     {
-        if (leaders is { NotArchived: null } && members is { NotArchived: { } reason })
+        if (leaders is { NotArchived: null } && member is { Archive: null or { NotArchived: not null } })
         {
-            return $"it would not continue the log archive: {reason}";
+            return $"it would not continue the log archive: {member.Archive?.NotArchived ?? "raft.backup.url is not set"}";
         }
 
-        return members is { DiffersFromLeader: true } ? members.Problem : null;
+        return member?.Archive is { DiffersFromLeader: true } archive ? archive.Problem : null;
     }
 
     // A survivor that is the newest in one group may lack acknowledged writes of another.

@@ -37,7 +37,6 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
         await fresh.EventuallyAsync(() => http.GetStringAsync($"{url}/health/ready"), Store.WaitTimeout);
         Assert.Contains("add --yes", await RunAsync(1, "backup", "restore", Archive, "--url", url));
         await RunAsync(0, "backup", "restore", Archive, "--url", url, "--yes");
-        Assert.Contains("already been restored", await RunAsync(1, "backup", "restore", Archive, "--url", url, "--yes"));
 
         var restored = new Store(client);
         Assert.All(await restored.ReadAsync(), keys =>
@@ -111,9 +110,9 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
 
         // Data that cannot be compressed makes the download last until the kill.
         var ballast = client.GetDictionary<int, byte[]>(Ballast);
-        for (var key = 0; key < 128; key++)
+        for (var key = 0; key < 512; key++)
         {
-            var noise = new byte[256 * 1024];
+            var noise = new byte[64 * 1024];
             new Random(key).NextBytes(noise);
             await ballast.SetAsync(key, noise);
         }

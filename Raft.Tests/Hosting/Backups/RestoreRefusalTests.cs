@@ -1,9 +1,6 @@
 using Raft.Backups;
 using Raft.Hosting;
-using Raft.Persistence;
-using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Hosting.Backups;
 

@@ -9,6 +9,7 @@ using Raft.Persistence.Query;
 using Raft.Settings;
 using Raft.Simulation.Entities;
 using Raft.Simulation.Storage;
+using Raft.TestKit.Network;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;

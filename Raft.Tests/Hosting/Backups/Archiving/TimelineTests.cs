@@ -66,6 +66,28 @@ public sealed class TimelineTests
         }
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("snapshots.restore-on-start = off")]
+    public async Task Idle_cluster_reopens_its_timeline_once_it_sees_that_of_a_rehearsal(string settings)
+    {
+        await using var production = new ArchivingCluster { Settings = settings }.Start();
+        var own = await production.FindTimelineAsync();
+        await production.WaitUntilArchivedAsync();
+        await using var rehearsal = new ArchivingCluster { Settings = settings, FolderOf = _ => production.Folder }.Start();
+        await rehearsal.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
+        await rehearsal.Runtime.Archive.StartEmptyAsync();
+        await rehearsal.FindTimelineAsync();
+
+        await production.CheckAsync();
+
+        // An idle group's own entry would come after two minutes.
+        var archive = production.Runtime.Archive;
+        await Poll.ReadUntilAsync(
+            () => archive.ListPeriodsAsync(), periods => periods.Any(period => period.Timeline == own && period.IsOpen),
+            TimeSpan.FromMinutes(1));
+    }
+
     [Fact]
     public async Task Restore_into_a_new_cluster_closes_the_lost_clusters_timeline()
     {
@@ -81,6 +103,9 @@ public sealed class TimelineTests
 
         await cluster.WaitUntilArchivedAsync();
         Assert.Equal(["a", "b"], await cluster.ReplayAsync(ArchiveTarget.Latest));
+        var old = new ArchiveTarget { Time = (await cluster.Runtime.Archive.ListPeriodsAsync())[0].To };
+        await Assert.ThrowsAsync<BackupException>(
+            () => cluster.Runtime.Archive.ListCommandsAsync(null, old, TimeSpan.FromHours(1)));
         Assert.Equal([false, false, true], (await cluster.Runtime.Archive.ListPeriodsAsync()).Select(static one => one.IsOpen));
     }
 

@@ -29,7 +29,9 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
         var last = await searches[1].FindLastReachedAsync(timeline.Folder, cancellationToken).ConfigureAwait(false);
         var periods = timeline.Periods
             .RemoveAll(period => !(period.Last.Index >= first?.Index && period.First.Index <= last?.Index));
-        if (periods.IsEmpty)
+
+        // The commands that the operator is looking for may be in an earlier timeline.
+        if (periods.IsEmpty || (time < timeline.Periods[0].First.Time && around.Timeline is null && timeline.Others.Count > 0))
         {
             throw timeline.NotCovered(time);
         }

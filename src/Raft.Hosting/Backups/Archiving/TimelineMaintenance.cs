@@ -218,8 +218,26 @@ internal sealed class TimelineMaintenance(
             }
         }
 
+        if (rivals.Exists(rival => !(_coverage.Rivals ?? []).Any(known => known.Timeline == rival.Timeline)))
+        {
+            Reopen();
+        }
+
         _coverage = _coverage with { Rivals = [.. rivals] };
         return timelines.Any(one => one.Timeline == folder.Timeline);
+    }
+
+    /// <summary>
+    /// Lets the timeline grow. A cluster that was restored from it has closed it, and a restore would choose that cluster's
+    /// timeline for as long as this group is idle.
+    /// </summary>
+    private void Reopen()
+    {
+        group.Client.Actor.Tell(new ApplyBarrier(), ActorRefs.Nobody);
+        if (!group.HasLog && _check.Base is { } newest)
+        {
+            group.Client.Actor.Tell(new WakeArchiver(newest.Last.Index), ActorRefs.Nobody);
+        }
     }
 
     /// <summary>Deletes what precedes the newest intact base that is as old as the retention, in this timeline only.</summary>
