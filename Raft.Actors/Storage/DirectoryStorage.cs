@@ -81,9 +81,11 @@ internal sealed class DirectoryStorage : GroupStorage
                 storage._snapshots.PrepareForWriting();
                 origin.RecordUnlessDiskIsFull();
 
-                // Segment files come and go, so their journal watches them.
+                // Segment files come and go, so their journal watches them. The marker stays, and shows a deletion even if
+                // the server has created its directory again before the next probe.
                 string[] databaseFiles = storage.UsesDatabase ? [JournalDirectory.DatabaseFileName, SnapshotDatabase] : [];
-                storage._watches = Array.ConvertAll(databaseFiles, name => FilesInUse.Add(Path.Combine(directory, name)));
+                string[] watched = [FormatMarker.FileName, .. databaseFiles];
+                storage._watches = Array.ConvertAll(watched, name => FilesInUse.Add(Path.Combine(directory, name)));
                 return storage;
             }
             catch

@@ -54,6 +54,18 @@ public sealed class LostFilesTests
     }
 
     [Fact]
+    public async Task Server_that_lost_its_format_marker_says_so()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var cluster = new ArchivingCluster { Settings = SettingsOf(directory, "files") }.Start();
+        await cluster.WriteAsync("a");
+
+        File.Delete(Path.Combine(directory["data"], ArchivingCluster.Diary, "n0", "format-14"));
+
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "format-14 was deleted or moved");
+    }
+
+    [Fact]
     public void File_that_its_owner_has_released_is_not_missed()
     {
         using var directory = new TemporaryDirectory();

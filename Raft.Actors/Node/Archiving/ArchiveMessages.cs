@@ -56,6 +56,9 @@ internal sealed record AppliedEntries(GroupIdentity Group, long Term, long LastA
     /// </summary>
     public long LastAcknowledged { get; init; }
 
+    /// <summary>Whether the server has left its group, because its files are gone.</summary>
+    public bool HasLostFiles { get; init; }
+
     /// <summary>For how long another leader may have acknowledged writes that this one does not know of.</summary>
     public TimeSpan Staleness { get; init; }
 

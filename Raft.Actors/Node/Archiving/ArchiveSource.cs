@@ -78,6 +78,7 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
             IsLeader = isLeader && log.TermAt(machine.LastApplied) == state.Term,
             IsLastLeader = _ledTerm is not null && log.TermAt(lastAcknowledged) == _ledTerm,
             LastAcknowledged = lastAcknowledged,
+            HasLostFiles = state.Safety.LostFiles is not null,
             Staleness = staleness,
             LeaderAddress = isLeader ? null : state.LeaderAddress,
             IsAwaitingRestore = state.Configuration.IsAwaitingRestore,

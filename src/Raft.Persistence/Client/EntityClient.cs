@@ -214,7 +214,7 @@ internal sealed class EntityClient
         {
             var pending = new ResponseTask(_ownServer, static _ => true, _client.Environment);
             _ownServer.Tell(new Read(bytes, ReadConsistency.Follower) { Timeout = Settings.ResendAfter }, pending);
-            await ((Task)pending.Response).WaitAsync(Settings.ResendAfter, cancellationToken)
+            await ((Task)pending.Response).WaitAsync(Settings.ResendAfter, _client.Environment.Time, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
             var response = pending.Response.IsCompleted ? await pending.Response.ConfigureAwait(false) : null;

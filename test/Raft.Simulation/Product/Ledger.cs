@@ -28,7 +28,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     : IStateMachine, ITimedStateMachine, IVersionedStateMachine
 {
     /// <summary>A command that throws.</summary>
-    public const string Poison = "poison";
+    public const string PoisonCommand = "poison";
 
     public static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(12);
 
@@ -42,7 +42,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
 
     public object? Apply(in Command command)
     {
-        if (command.Value is Poison)
+        if (command.Value is PoisonCommand)
         {
             throw new SimulatedFaultException("a simulated bug in a command");
         }

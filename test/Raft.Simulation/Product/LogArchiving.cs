@@ -251,7 +251,10 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             if (IsWaiting() && !_isRestoringLoss)
             {
                 AllowOpening();
-                await Cluster.TryAsync(new ArchiveClient([service.Backup], [], static _ => string.Empty).StartEmptyAsync());
+
+                // The operator means this group, and not one that replaces it before the request arrives.
+                var group = service.Group.Leader!.Node!.Value.Configuration.Identity;
+                await Cluster.TryAsync(service.Backup.OpenAsync(group, service.Admin.Settings.Timeout, default));
             }
         }
 

@@ -63,7 +63,7 @@ internal static class RoutineActions
 
         await RecoveryActions.ExclusivelyAsync(run, service, async () =>
         {
-            var sending = cluster.TryAsync(service.Admin.ApplyAsync(Ledger.Poison, TimeSpan.FromSeconds(1)));
+            var sending = cluster.TryAsync(service.Admin.ApplyAsync(Ledger.PoisonCommand, TimeSpan.FromSeconds(1)));
             cluster.Spawn(() => SkipWheneverStoppedAsync(service));
             await sending;
             await cluster.UntilAsync(() => service.Group.Leader?.Node is { StoppedAt: 0 } leader

@@ -93,6 +93,9 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         Start();
     }
 
+    /// <summary>Deletes a running server's directory.</summary>
+    public void DeleteDisk(int server) => Directory.Delete(_directory[$"n{server}"], recursive: true);
+
     /// <summary>Restarts the servers, and copies their disks meanwhile. The result restarts them with those copies.</summary>
     public async Task<Func<Task>> CopyDisksAsync()
     {

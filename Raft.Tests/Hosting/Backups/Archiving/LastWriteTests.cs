@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
@@ -71,6 +72,20 @@ public sealed class LastWriteTests
         await cluster.StopAsync();
 
         Assert.Contains(cluster.Folder, await log.NextAsync());
+    }
+
+    [UnixFact("Windows cannot delete a file that is open")]
+    public async Task Leader_that_has_lost_its_files_archives_its_writes_without_a_stop()
+    {
+        await using var cluster = new ArchivingCluster().Start();
+        var (_, repair) = await WriteInOutageAsync(cluster, isElectedInOutage: false);
+        var last = await cluster.WriteAsync("c");
+        cluster.DeleteDisk(0);
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "last copy");
+
+        repair();
+
+        await WaitAsync(async () => (await cluster.Runtime.Archive.ListPeriodsAsync()).Any(period => period.LastIndex >= last));
     }
 
     [Fact]

@@ -29,18 +29,17 @@ public sealed class TimelineChoiceTests
     }
 
     [Fact]
-    public void Leader_continues_only_a_timeline_that_its_log_proves_or_that_has_no_rival()
+    public void Leader_continues_only_a_timeline_that_its_log_proves_or_that_has_never_had_a_rival()
     {
         for (var seed = 0; seed < 300; seed++)
         {
             var random = new Random(seed);
             var judged = Generate(random).ConvertAll(end => (End: end, Origin: (EntryOrigin)random.Next(3)));
-            var open = judged.FindAll(static one => one.End.IsOpen);
 
             var continued = TimelineChoice.ToContinue(judged);
 
             var allowed = judged.FindAll(one => one.Origin == EntryOrigin.Own
-                || (one.Origin == EntryOrigin.Unknown && one.End.IsOpen && open.Count == 1));
+                || (one.Origin == EntryOrigin.Unknown && one.End.IsOpen && judged.Count == 1));
             Assert.Equal(allowed.Count == 0, continued is null);
             Assert.True(continued is null || allowed.Exists(one => one.End == continued));
             Assert.Equal(allowed.Exists(static one => one.End.IsOpen), continued is { IsOpen: true });

@@ -30,6 +30,7 @@ internal sealed class LogArchiver
     private volatile string? _mismatch;
     private volatile bool _isFollowing;
     private volatile bool _isLagKnown;
+    private bool _hasFlushed;
 
     // The timelines for which the group has waited, with their ends when they were first listed. Once it serves, an operator has
     // decided about them. One that has grown since stays open, because the restore may have missed those writes.
@@ -182,6 +183,11 @@ internal sealed class LogArchiver
             return ElectionPollInterval;
         }
 
+        if (log.HasLostFiles && !_hasFlushed)
+        {
+            await FlushAfterLossAsync(stopping).ConfigureAwait(false);
+        }
+
         if (_leading is { } leading)
         {
             var isLeading = log.IsLeader && log.Term == leading.Term;
@@ -214,6 +220,21 @@ internal sealed class LogArchiver
 
         await TakeOverAsync(log, stopping).ConfigureAwait(false);
         return TimeSpan.Zero;
+    }
+
+    /// <summary>Archives the last writes of a leader whose files are gone. No other server may have them.</summary>
+    private async Task FlushAfterLossAsync(CancellationToken stopping)
+    {
+        try
+        {
+            await FlushAsync(stopping).ConfigureAwait(false);
+        }
+        catch (TimelineLostException)
+        {
+            // A successor has archived beyond this server's log.
+        }
+
+        _hasFlushed = true;
     }
 
     private async Task<TimeSpan> FollowAsync(AppliedEntries log, CancellationToken stopping)

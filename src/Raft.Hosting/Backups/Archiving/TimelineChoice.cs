@@ -30,8 +30,8 @@ internal static class TimelineChoice
             return continued;
         }
 
-        // After a gap, the log proves nothing. But a history without a rival can only be this group's.
-        if (timelines.Where(static one => one.End.IsOpen).ToList() is [{ Origin: EntryOrigin.Unknown } only])
+        // After a gap, the log proves nothing. If the cluster has ever had a copy, this group may be that copy.
+        if (timelines is [{ Origin: EntryOrigin.Unknown, End.IsOpen: true } only])
         {
             return only.End;
         }
