@@ -101,6 +101,9 @@ internal static class TypedSteps
         }
 
         run.Begin(leader.Group.Name);
+
+        // The target may have been deposed. It then forwards the requests, and the simulated network reorders them (seed 1268).
+        var ledTerm = leader.Node is { Role: RaftRole.Leader } node ? node.Term : 0;
         var calls = new List<Task>();
         var first = Append(new CommandSession(session, 1, 1), isRepeated: run.Random.Chance(0.5));
         var barrier = AskAsync(leader, new ApplyBarrier());
@@ -115,7 +118,8 @@ internal static class TypedSteps
         await run.Cluster.DelayAsync(TimeSpan.FromMilliseconds(run.Random.Next(20)));
         calls.Add(Append(session: null, isRepeated: false));
         await Task.WhenAll(calls);
-        if ((await first, await barrier) is (Applied earlier, Applied later) && later.Index < earlier.Index)
+        if ((await first, await barrier) is (Applied earlier, Applied later) && later.Term == ledTerm
+            && later.Index < earlier.Index)
         {
             run.Cluster.Report($"a barrier overtook a command; {later.Index} before {earlier.Index} in {leader.Group.Name}");
         }
