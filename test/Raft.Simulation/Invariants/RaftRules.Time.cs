@@ -14,6 +14,9 @@ internal sealed partial class RaftRules
 
     private readonly Dictionary<long, (long Stamp, TimeSpan At)> _firstStamps = [];
 
+    // A leader's log may be compacted up to its last entry.
+    private readonly Dictionary<(long Index, long? Term), long> _stamps = [];
+
     private void CheckTimestamps(ServerId server, Incarnation incarnation, in NodeObservation? before, in NodeObservation now)
     {
         if (before is not { } old || now.Role != RaftRole.Leader)
@@ -29,11 +32,14 @@ internal sealed partial class RaftRules
                 continue;
             }
 
+            _stamps[(index, entry.Term)] = entry.Timestamp;
             var clock = world.Elapsed * incarnation.ClockRate;
             if (!_firstStamps.TryGetValue(now.Term, out var first))
             {
                 _firstStamps[now.Term] = first = (entry.Timestamp, clock);
-                var stampBefore = index - 1 > now.Log.BaseIndex ? EntryOf(server, now.Log, index - 1).Timestamp : 0;
+                var stampBefore = index - 1 > now.Log.BaseIndex
+                    ? EntryOf(server, now.Log, index - 1).Timestamp
+                    : _stamps.GetValueOrDefault((index - 1, now.Log.TermAt(index - 1)));
                 if (entry.Timestamp < stampBefore)
                 {
                     Report(

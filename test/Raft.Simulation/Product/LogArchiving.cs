@@ -201,7 +201,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
                 _applied.Add((Cluster.Now, History.Of(leader), leader.LastApplied));
             }
 
-            if (round % 10 == 0)
+            if (round % 5 == 0)
             {
                 await CheckLagAsync(History.Of(leader));
             }
