@@ -403,6 +403,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             || (target.Time is not null && Mentions("does not cover"))
             || (Cluster.Bucket.Damaged.Count > 0 && !isFinal && Mentions("cannot be used"))
             || (Cluster.Clocks.HaveStepped && Mentions("could mean any index"))
+            || (service.Group.Elections > 1 && Mentions("the leader did not know the time"))
             || (HasHadCopy && target != ArchiveTarget.Latest && Mentions("two copies of the cluster"));
 
         bool Mentions(params string[] reasons) => reasons.Any(reason => refusal.Contains(reason, StringComparison.Ordinal));

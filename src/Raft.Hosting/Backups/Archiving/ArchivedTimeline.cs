@@ -116,7 +116,9 @@ internal sealed class ArchivedTimeline
             return new(this, period, reached.Index);
         }
 
-        var cause = hasGoneBack ? "the servers' clocks went back, and passed it twice" : "the servers' clocks disagreed then";
+        var cause = hasGoneBack
+            ? "the servers' clocks went back, and passed it twice"
+            : "the leader did not know the time then: the clocks disagreed, or its term ended before it had read them";
         throw new BackupException(
             $"{ArchiveNames.Format(search.Time)} could mean any index from {lower} to {higher}, because {cause}. Choose one with "
             + "--index; 'raftctl archive log' lists the commands");
