@@ -11,6 +11,7 @@ COPY src/Raft.Tables/Raft.Tables.csproj src/Raft.Tables/
 COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
 COPY src/Raft.Commands/Raft.Commands.csproj src/Raft.Commands/
 COPY src/Raft.Hyperion/Raft.Hyperion.csproj src/Raft.Hyperion/
+COPY src/Raft.Persistence/Raft.Persistence.csproj src/Raft.Persistence/
 COPY src/Raft.Azure/Raft.Azure.csproj src/Raft.Azure/
 COPY src/Raft.S3/Raft.S3.csproj src/Raft.S3/
 COPY src/Raft.Sql/Raft.Sql.csproj src/Raft.Sql/
@@ -26,6 +27,7 @@ COPY src/Raft.Tables/ src/Raft.Tables/
 COPY src/Raft.Cluster/ src/Raft.Cluster/
 COPY src/Raft.Commands/ src/Raft.Commands/
 COPY src/Raft.Hyperion/ src/Raft.Hyperion/
+COPY src/Raft.Persistence/ src/Raft.Persistence/
 COPY src/Raft.Azure/ src/Raft.Azure/
 COPY src/Raft.S3/ src/Raft.S3/
 COPY src/Raft.Sql/ src/Raft.Sql/
