@@ -1,6 +1,5 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
-using System.Text;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage;
 
@@ -9,9 +8,6 @@ namespace Raft.Actors.Storage;
 /// </summary>
 internal static class FileCreationTime
 {
-    private const int CurrentDirectory = -100; // AT_FDCWD
-    private const uint BirthTime = 0x800; // STATX_BTIME
-
     /// <summary>
     /// Returns the creation time as an ISO 8601 string, or null if the file does not exist or the file system does not record
     /// the time.
@@ -32,8 +28,7 @@ internal static class FileCreationTime
     {
         try
         {
-            return statx(CurrentDirectory, Encoding.UTF8.GetBytes(path + '\0'), 0, BirthTime, out var status) == 0
-                && (status.Mask & BirthTime) != 0
+            return LinuxFileStatus.TryRead(path, followsLinks: true, out var status) && status.HasBirthTime
                 ? string.Create(
                     CultureInfo.InvariantCulture,
                     $"{DateTimeOffset.FromUnixTimeSeconds(status.BirthSeconds):yyyy-MM-dd'T'HH:mm:ss}."
@@ -45,23 +40,5 @@ internal static class FileCreationTime
             // The C library predates statx.
             return null;
         }
-    }
-
-    [DllImport("libc")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int statx(int directory, byte[] path, int flags, uint mask, out FileStatus status);
-
-    // Linux's struct statx, whose layout is the same on all architectures.
-    [StructLayout(LayoutKind.Explicit, Size = 256)]
-    private readonly struct FileStatus
-    {
-        [FieldOffset(0)]
-        public readonly uint Mask;
-
-        [FieldOffset(80)]
-        public readonly long BirthSeconds;
-
-        [FieldOffset(88)]
-        public readonly uint BirthNanoseconds;
     }
 }

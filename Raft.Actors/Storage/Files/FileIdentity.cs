@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 
 namespace Raft.Actors.Storage.Files;
 
@@ -8,9 +7,6 @@ namespace Raft.Actors.Storage.Files;
 /// <param name="CreatedAt">The creation time in the platform's unit; 0 if it is unknown. Inode numbers are reused.</param>
 internal readonly record struct FileIdentity(ulong Inode, long CreatedAt)
 {
-    private const int CurrentDirectory = -100; // AT_FDCWD
-    private const uint InodeField = 0x100; // STATX_INO
-    private const uint BirthTimeField = 0x800; // STATX_BTIME
     private const int NoEntry = 2; // ENOENT
     private const int NotADirectory = 20; // ENOTDIR
 
@@ -41,9 +37,9 @@ internal readonly record struct FileIdentity(ulong Inode, long CreatedAt)
 
     private static FileIdentity? OfLinux(string path)
     {
-        if (statx(CurrentDirectory, Encoding.UTF8.GetBytes(path + '\0'), 0, InodeField | BirthTimeField, out var status) == 0)
+        if (LinuxFileStatus.TryRead(path, followsLinks: true, out var status))
         {
-            var createdAt = (status.Mask & BirthTimeField) == 0 ? 0 : (status.BirthSeconds << 30) + status.BirthNanoseconds;
+            var createdAt = status.HasBirthTime ? (status.BirthSeconds << 30) + status.BirthNanoseconds : 0;
             return new FileIdentity(status.Inode, createdAt);
         }
 
@@ -51,26 +47,5 @@ internal readonly record struct FileIdentity(ulong Inode, long CreatedAt)
         return error is NoEntry or NotADirectory
             ? null
             : throw new IOException($"{path}: {Marshal.GetPInvokeErrorMessage(error)}");
-    }
-
-    [DllImport("libc", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int statx(int directory, byte[] path, int flags, uint mask, out FileStatus status);
-
-    // Linux's struct statx, whose layout is the same on all architectures.
-    [StructLayout(LayoutKind.Explicit, Size = 256)]
-    private readonly struct FileStatus
-    {
-        [FieldOffset(0)]
-        public readonly uint Mask;
-
-        [FieldOffset(32)]
-        public readonly ulong Inode;
-
-        [FieldOffset(80)]
-        public readonly long BirthSeconds;
-
-        [FieldOffset(88)]
-        public readonly uint BirthNanoseconds;
     }
 }

@@ -13,10 +13,7 @@ namespace Raft.Actors.Storage.Files;
 /// <param name="Mode">The permissions.</param>
 internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode Mode)
 {
-    private const int CurrentDirectory = -100; // AT_FDCWD
-    private const int NoFollowLinks = 0x100; // AT_SYMLINK_NOFOLLOW
     private const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
-    private const uint OwnerAndMode = 0x1A; // STATX_MODE | STATX_UID | STATX_GID
 
     /// <summary>Returns the owner of a file or directory, or null if it does not exist or on Windows.</summary>
     public static FileOwner? Of(string path)
@@ -28,8 +25,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
 
         try
         {
-            return OperatingSystem.IsLinux() && statx(
-                CurrentDirectory, NullTerminated(path), NoFollowLinks, OwnerAndMode, out var status) == 0
+            return OperatingSystem.IsLinux() && LinuxFileStatus.TryRead(path, followsLinks: false, out var status)
                 ? new FileOwner(status.User, status.Group, (UnixFileMode)(status.Mode & 0xFFF))
                 : new FileOwner(null, 0, File.GetUnixFileMode(path));
         }
@@ -59,7 +55,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
                 return;
             }
 
-            if (lchown(NullTerminated(path), user, Group) != 0)
+            if (lchown(Encoding.UTF8.GetBytes(path + '\0'), user, Group) != 0)
             {
                 var error = new Win32Exception(Marshal.GetLastPInvokeError());
                 throw new IOException(
@@ -75,27 +71,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
         }
     }
 
-    private static byte[] NullTerminated(string path) => Encoding.UTF8.GetBytes(path + '\0');
-
     [DllImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int lchown(byte[] path, uint user, uint group);
-
-    [DllImport("libc")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int statx(int directory, byte[] path, int flags, uint mask, out FileStatus status);
-
-    // Linux's struct statx, whose layout is the same on all architectures.
-    [StructLayout(LayoutKind.Explicit, Size = 256)]
-    private readonly struct FileStatus
-    {
-        [FieldOffset(20)]
-        public readonly uint User;
-
-        [FieldOffset(24)]
-        public readonly uint Group;
-
-        [FieldOffset(28)]
-        public readonly ushort Mode;
-    }
 }
