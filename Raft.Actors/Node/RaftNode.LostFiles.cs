@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Archiving;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Files;
-using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 
@@ -44,34 +44,24 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Ignores peers, and serves only the requests that save the state.</summary>
+    /// <summary>Behaves like an excluded node, but writes nothing, and serves the requests that save the state.</summary>
     private void WithoutFiles(object message)
     {
         switch (message)
         {
-            case AppliedUpTo applied:
-                _machine.OnApplied(applied);
+            case NodeTick.Flush:
                 break;
             case StateMachineFault fault:
                 _machine.StopAt(fault);
                 break;
-            case ViewTaken view:
-                view.Discard(_logger);
-                break;
             case ReadAppliedEntries read:
                 _archive.OnRead(read, staleness: TimeSpan.Zero, clockOffset: null);
-                break;
-            case Shutdown { IsRemote: false }:
-                BecomeStopping();
-                break;
-            case GetStatus:
-                _effects.Reply(Status());
                 break;
             case GetLeader or GetConfiguration or OpenExport or ReadExport:
                 OnRequest((IRaftRequest)message);
                 break;
-            case ForwardedRequest or IRaftRequest:
-                _effects.Reply(new Unavailable(_state.Safety.NotServing!));
+            default:
+                Excluded(message);
                 break;
         }
     }
