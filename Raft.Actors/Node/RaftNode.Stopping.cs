@@ -10,6 +10,7 @@ internal sealed partial class RaftNode
 {
     private bool _isStopWaitingForSnapshot;
     private bool _isStopWaitingForRecord;
+    private bool _isRecordDeferred;
     private TimeSpan? _awaitsCommitUntil;
 
     // The leader may have acknowledged these entries. If all servers stop at once, no later check would cover them.
@@ -97,10 +98,13 @@ internal sealed partial class RaftNode
             return;
         }
 
-        // A state machine that has not opted in to hashing may not expect two open snapshots.
-        if (wouldReplay && _snapshots.Pending is not null && _health.Integrity.IsHashable is not true)
+        // A state machine that has not opted in to hashing may not expect two open snapshots. The pending one may fail, or lack
+        // the last commands, so the stop decides again after it, unless neither a hash nor a quick snapshot could follow.
+        if (wouldReplay && _snapshots.Pending is { } pending && _health.Integrity.IsHashable is not true)
         {
             TakeLastSnapshot(avoidsReplay: true);
+            _isStopWaitingForSnapshot |= _health.Integrity.IsHashable is null && !pending.IsReceived;
+            _isRecordDeferred = _isStopWaitingForSnapshot;
             return;
         }
 
@@ -148,6 +152,15 @@ internal sealed partial class RaftNode
             case ForwardedRequest or (IRaftRequest and not Shutdown):
                 _effects.Reply(new ShuttingDown(RaftOutcome.NotDone));
                 break;
+        }
+    }
+
+    private void RecordStopIfDeferred()
+    {
+        if (_isRecordDeferred && _snapshots.Pending is null)
+        {
+            _isRecordDeferred = false;
+            RecordStopIfNeeded(_snapshots.WouldReplayCommandUpTo(_machine.LastDispatched));
         }
     }
 

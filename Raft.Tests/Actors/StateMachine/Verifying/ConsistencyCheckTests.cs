@@ -142,7 +142,8 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
 
         await AwaitStatus(StartServer(follower.Settings), status => status.LastApplied >= last);
 
-        Assert.InRange(BuildOf(follower.Id).Snapshots, 0, 1);
+        // The replay check takes one, and the restarted replica's own check may have begun.
+        Assert.InRange(BuildOf(follower.Id).Snapshots, 0, 2);
     }
 
     [Fact]

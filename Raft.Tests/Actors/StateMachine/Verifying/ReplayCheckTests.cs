@@ -118,6 +118,28 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
     }
 
     [Fact]
+    public async Task Stop_whose_last_snapshot_fails_records_a_hash_instead()
+    {
+        // No consistency check runs, so the server does not know yet that its state can be hashed.
+        Integrity = Integrity with { CheckInterval = TimeSpan.FromHours(1), CheckDelay = TimeSpan.FromHours(1) };
+        StartGroup(1);
+        await Pay(awaitsCheck: false);
+        var machine = MachineOf(Servers[0]);
+        machine.Suspend();
+        BuildOf(Servers[0].Id).FailHashes(1, throwsInBlocks: true);
+        Servers[0].Supervisor.Tell(new TakeSnapshot(), ActorRefs.NoSender);
+        await StatusOf(Servers[0]);
+
+        var stopped = Send(Servers[0], string.Empty, new Shutdown());
+        await Ask<ShuttingDown>(Servers[0], new ApplyBarrier());
+        machine.Resume();
+        Assert.IsType<ShutdownComplete>(await ResponseTo(stopped));
+        await Deploy(fee: 3, isGraceful: false, All);
+
+        await AwaitMismatch(Servers[0]);
+    }
+
+    [Fact]
     public async Task State_without_a_hash_is_saved_at_a_graceful_stop()
     {
         BuildOf(Id(1)).Format = null;
