@@ -67,6 +67,43 @@ public sealed class EntityBackupTests
         Assert.Equal(0, await old.HighestAsync("later"));
     }
 
+    [UnixTheory(SkipReason.DeletesOpenDatabase)]
+    [Trait("Category", LongTest.Category)]
+    [InlineData("delete all")]
+    [InlineData("delete the database")]
+    [InlineData("delete the WAL")]
+    [InlineData("replace the database")]
+    public async Task Stale_backup_saves_the_entities_of_a_server_that_lost_its_files(string loss)
+    {
+        await using SingleEntityServer old = new(), fresh = new();
+        await WriteEntitiesAsync(old);
+        var events = await old.EventsAsync();
+        if (loss == "replace the database")
+        {
+            await File.WriteAllBytesAsync(old.Directory["other"], []);
+            File.Move(old.Directory["other"], old.DatabaseFile, overwrite: true);
+        }
+        else if (loss == "delete all")
+        {
+            Directory.Delete(old.Directory["entities"], recursive: true);
+        }
+        else
+        {
+            File.Delete(loss == "delete the WAL" ? $"{old.DatabaseFile}-wal" : old.DatabaseFile);
+        }
+
+        var server = old.System.Runtime.GetServer("entities");
+        await Poll.ReadUntilAsync(
+            () => server.Ask<RaftStatus>(new GetStatus()), static status => status.NotServing?.Contains("--stale") == true);
+
+        // The first backup must not use up the only connection.
+        await old.System.Runtime.Backups.WriteAsync(Stream.Null, new BackupOptions { AllowsStale = true });
+        await old.System.Runtime.Backups.WriteAsync(fresh.Directory["saved"], new BackupOptions { AllowsStale = true });
+        await fresh.System.RestoreAsync(fresh.Directory["saved"]);
+
+        Assert.True(EntityModel.AreEqual(events, await fresh.EventsAsync()));
+    }
+
     private static async Task WriteEntitiesAsync(SingleEntityServer server)
     {
         await server.ApplyAsync(new ImportEvents("imported", 0, [], 9));

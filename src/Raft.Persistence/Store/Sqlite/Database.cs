@@ -125,14 +125,21 @@ internal sealed class Database : IDisposable
             : new IOException($"{Path}: {reason} (SQLite error {code})", primary);
     }
 
-    /// <summary>Closes the connection, rolling back any open transaction.</summary>
-    public void Dispose()
+    /// <summary>Closes all prepared statements, including those whose enumeration was abandoned.</summary>
+    public void CloseStatements()
     {
         foreach (var statement in _statements.Values)
         {
             statement.Close();
         }
 
+        _statements.Clear();
+    }
+
+    /// <summary>Closes the connection, rolling back any open transaction.</summary>
+    public void Dispose()
+    {
+        CloseStatements();
         _handle.Dispose();
 
         // Closing runs a checkpoint, and SQLite keeps the WAL if that fails. Clear the VFS error so that it is not attributed

@@ -1,19 +1,46 @@
 using System.Collections.Concurrent;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>A thread-safe pool of read-only connections. Each view is a read transaction on one connection.</summary>
-internal sealed class ReaderPool(string path) : IDisposable
+internal sealed class ReaderPool : IDisposable
 {
     private const int MaxIdle = 8;
 
     private readonly ConcurrentStack<SqliteRows> _idle = new();
+    private readonly string _path;
+    private readonly FileIdentity? _identity;
+
+    // A file that was deleted, moved or replaced cannot be opened again, but its rows may be the last copy. This connection stays
+    // open for their backup. It is null while a view has it.
+    private SqliteRows? _spare;
+    private volatile bool _isDisposed;
+
+    public ReaderPool(string path)
+    {
+        _path = path;
+        _identity = FileIdentity.Of(path);
+
+        // The first read opens the WAL too.
+        Begin(Connect(), static rows => rows.Recent, KeepAsSpare).Dispose();
+    }
+
+    private bool IsFileLost => FileIdentity.Of(_path) != _identity;
 
     /// <summary>
     /// Opens a long-lived view on a dedicated connection, which is not pooled because the view may be disposed in the middle
     /// of an enumeration.
     /// </summary>
-    public EventView TakeLong(RecentHeads recent) => Begin(Connect(), _ => recent, static rows => rows.Dispose());
+    public EventView TakeLong(RecentHeads recent)
+    {
+        if (IsFileLost && Interlocked.Exchange(ref _spare, null) is { } spare)
+        {
+            return Begin(spare, _ => recent, KeepAsSpare);
+        }
+
+        return Begin(Connect(), _ => recent, static rows => rows.Dispose());
+    }
 
     /// <summary>
     /// Opens a short-lived view for one query. <paramref name="head"/> is the queried entity's cached metadata if that is
@@ -39,6 +66,8 @@ internal sealed class ReaderPool(string path) : IDisposable
 
     public void Dispose()
     {
+        _isDisposed = true;
+        Interlocked.Exchange(ref _spare, null)?.Dispose();
         while (_idle.TryPop(out var rows))
         {
             rows.Dispose();
@@ -62,7 +91,24 @@ internal sealed class ReaderPool(string path) : IDisposable
         }
     }
 
-    private SqliteRows Connect() => new(new Database(path, isReadOnly: true));
+    private SqliteRows Connect() => IsFileLost
+        ? throw new IOException($"{_path} was deleted, moved or replaced, so only one backup at a time can read it; try again")
+        : new SqliteRows(new Database(_path, isReadOnly: true));
+
+    private void KeepAsSpare(SqliteRows rows)
+    {
+        rows.Database.CloseStatements();
+        if (rows.Database.IsInTransaction)
+        {
+            rows.Database["ROLLBACK"].Run();
+        }
+
+        Interlocked.Exchange(ref _spare, rows);
+        if (_isDisposed)
+        {
+            Dispose();
+        }
+    }
 
     private void ReturnToPool(SqliteRows rows)
     {

@@ -19,6 +19,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     private WriteAheadLog _wal = null!;
     private ReaderPool _readers = null!;
     private Cleaner _cleaner = null!;
+    private IDisposable[] _watches = [];
     private bool _isWriting;
     private long _addedWeight;
 
@@ -65,6 +66,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
         // The WAL file may be new, and an fsync of the file does not make its directory entry durable.
         DurableDirectory.Sync(directory);
+        _watches = [FilesInUse.Add(path), FilesInUse.Add($"{path}-wal")];
         return bookmark;
     }
 
@@ -276,6 +278,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Dispose()
     {
+        Array.ForEach(_watches, static watch => watch.Dispose());
+
         // These fields are null if Open failed before assigning them.
         _readers?.Dispose();
         _wal?.Dispose();
