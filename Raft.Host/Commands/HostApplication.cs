@@ -1,3 +1,4 @@
+using Raft.Actors.Servers.Health;
 using Raft.Collections;
 using Raft.Host.Http;
 using Raft.Host.Settings;
@@ -37,6 +38,8 @@ internal static class HostApplication
             application.MapPrometheusScrapingEndpoint();
             application.MapHttpApi(http);
             await application.StartAsync();
+            var health = ProcessHealth.Of(RuntimeOf(application).ActorSystem);
+            health.NextStartChecks.Enqueue(() => node.Host.Users.FindChangedToken(node.System));
             return application;
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)

@@ -27,6 +27,8 @@ internal sealed class UserList(ImmutableArray<User> users)
     /// <summary>Whether any user authenticates with a client certificate.</summary>
     public bool AcceptsCertificates => users.Any(static user => user.TokenHash.IsEmpty);
 
+    private ImmutableArray<User> Users => users;
+
     /// <summary>Reads the users from the configuration.</summary>
     /// <exception cref="RaftConfigurationException">A user entry is invalid; the message names it.</exception>
     public static UserList Create(Config config)
@@ -34,6 +36,24 @@ internal sealed class UserList(ImmutableArray<User> users)
         var section = config.GetConfig(Section);
         return new UserList(
             [.. (section is null ? [] : section.AsEnumerable()).Select(static entry => Read(entry.Key, entry.Value))]);
+    }
+
+    /// <summary>Describes a token file that has changed since this list was read; null if none has.</summary>
+    public string? FindChangedToken(Config config)
+    {
+        try
+        {
+            var next = Create(config).Users;
+            var changed = users.FirstOrDefault(user =>
+                !next.Any(other => other.Name == user.Name && other.TokenHash.SequenceEqual(user.TokenHash)));
+            return changed is null
+                ? null
+                : $"{Section}.{changed.Name}.token-file has changed, but this server accepts the old token until it restarts";
+        }
+        catch (RaftConfigurationException failure)
+        {
+            return $"the next start would fail: {failure.Message}";
+        }
     }
 
     /// <summary>Returns the user that owns a token, or null.</summary>

@@ -66,6 +66,24 @@ public sealed class LostFilesTests
     }
 
     [Fact]
+    public async Task Key_file_without_the_key_in_use_fails_the_disk_check()
+    {
+        using var directory = new TemporaryDirectory();
+        var (used, other) = (new string('a', 64), new string('b', 64));
+        await File.WriteAllTextAsync(directory["keys"], used);
+        var setting = $"backup.encryption-key-file = {Raft.Settings.HoconText.Quote(directory["keys"])}";
+        await using var cluster = new ArchivingCluster { Settings = setting }.Start();
+        ProcessHealth.Of(cluster.Runtime.ActorSystem).Limits = HealthLimits.Default with { FreeBytes = 0 };
+
+        await File.WriteAllTextAsync(directory["keys"], $"{other},{used}");
+        Assert.Null(await cluster.FindProblemAsync(HealthCheckKind.Disk));
+        await File.WriteAllTextAsync(directory["keys"], other);
+        Assert.Contains("no longer has the key", await cluster.FindProblemAsync(HealthCheckKind.Disk));
+        File.Delete(directory["keys"]);
+        Assert.Contains("the next start would fail", await cluster.FindProblemAsync(HealthCheckKind.Disk));
+    }
+
+    [Fact]
     public void File_that_its_owner_has_released_is_not_missed()
     {
         using var directory = new TemporaryDirectory();

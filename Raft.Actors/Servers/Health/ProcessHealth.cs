@@ -11,6 +11,12 @@ internal sealed class ProcessHealth : IExtension
     /// <summary>Recommendations for the process's settings. They are shown with a check, but never fail it.</summary>
     public ConcurrentDictionary<HealthCheckKind, string> Advice { get; } = new();
 
+    /// <summary>
+    /// Checks of the files that only a start reads, such as keys. Each describes what the next start would find wrong, or
+    /// returns null. They fail the <see cref="HealthCheckKind.Disk"/> check.
+    /// </summary>
+    public ConcurrentQueue<Func<string?>> NextStartChecks { get; } = new();
+
     public HealthLimits Limits { get; set; } = HealthLimits.Default;
 
     /// <summary>Whether the process has begun to stop. It is then not ready, although it still serves.</summary>

@@ -38,7 +38,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
         {
             HealthCheckKind.Live => await CheckLivenessAsync(),
             HealthCheckKind.Ready => await CheckStatusAsync(FindReadinessProblem),
-            HealthCheckKind.Disk => FindDiskProblem(),
+            HealthCheckKind.Disk => FindDiskProblem() ?? FindNextStartProblem(),
             HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
             HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
             HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
@@ -156,6 +156,9 @@ internal sealed class ServerHealth(ActorSystem system, string group)
 
     private string? FindMissedRemoval(RaftStatus status) =>
         status.LeaderId.IsNone ? Extension?.Process.ReportOf(group)?.MissedRemoval : null;
+
+    private string? FindNextStartProblem() =>
+        Process.NextStartChecks.Select(static check => check()).FirstOrDefault(static problem => problem is not null);
 
     private string? FindDiskProblem()
     {

@@ -158,6 +158,22 @@ public sealed class HttpAccessTests
         StringComparison.Ordinal);
 
     [Fact]
+    public void Token_file_that_is_changed_or_deleted_is_reported()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = Raft.Settings.HoconText.Quote(directory["token"]);
+        var config = ConfigurationFactory.ParseString($"host.http.users.shop {{ role = read, token-file = {file} }}");
+        File.WriteAllText(directory["token"], "0123456789abcdef");
+        var users = UserList.Create(config);
+        Assert.Null(users.FindChangedToken(config));
+
+        File.WriteAllText(directory["token"], "fedcba9876543210");
+        Assert.Contains("accepts the old token", users.FindChangedToken(config));
+        File.Delete(directory["token"]);
+        Assert.Contains("the next start would fail", users.FindChangedToken(config));
+    }
+
+    [Fact]
     public void Users_can_be_configured_by_an_environment_variable()
     {
         var users = UserList.Create(HostCommands.WithEnvironment(NodeConfiguration.Defaults(), new Dictionary<string, string>

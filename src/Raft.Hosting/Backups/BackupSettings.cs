@@ -55,10 +55,33 @@ internal sealed record BackupSettings(
     /// <exception cref="RaftConfigurationException">A key is invalid, or its file is unreadable.</exception>
     public static ObjectCodec ReadCodec(Config config)
     {
-        var keys = EncryptionKeys.Read(ReadText($"{Path}.encryption-key"), ReadText($"{Path}.encryption-key-file"));
         var allowsUnencrypted = RaftSettingsReader.ReadValue(
             config, $"{Path}.allow-unencrypted", SettingType.Boolean, static one => one.GetBoolean());
-        return new ObjectCodec(keys, allowsUnencrypted);
+        return new ObjectCodec(ReadKeys(config), allowsUnencrypted);
+    }
+
+    /// <summary>
+    /// Describes why the next start could not read what a running process encrypts; null if it could. The process may have the
+    /// last copy of its key.
+    /// </summary>
+    public static string? FindLostKey(Config config, ObjectCodec running)
+    {
+        const string Remedy = "Put the key back before you restart this server, or no backup that it writes can be read";
+        try
+        {
+            return running.WritingKeyId is not { } id || ReadKeys(config).Ids.Contains(id)
+                ? null
+                : $"{Path}.encryption-key-file no longer has the key with which this server encrypts. {Remedy}";
+        }
+        catch (RaftConfigurationException failure)
+        {
+            return $"the next start would fail: {failure.Message}. {Remedy}";
+        }
+    }
+
+    private static EncryptionKeys ReadKeys(Config config)
+    {
+        return EncryptionKeys.Read(ReadText($"{Path}.encryption-key"), ReadText($"{Path}.encryption-key-file"));
 
         // HOCON reads a list or a section as no string at all, which would silently turn encryption off.
         (string, string) ReadText(string path) => config.GetValue(path) switch

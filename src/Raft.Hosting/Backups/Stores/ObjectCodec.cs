@@ -28,6 +28,9 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
 
     public bool Encrypts => !keys.IsEmpty;
 
+    /// <summary>The ID of the key that encrypts new objects; null without encryption.</summary>
+    public ulong? WritingKeyId => Encrypts ? keys.Ids.First() : null;
+
     private IEnumerable<string> KeyIds => keys.Ids.Select(static id => $"{id:x16}");
 
     private static ReadOnlySpan<byte> Magic => "RAFTZSTD\u0001"u8;
