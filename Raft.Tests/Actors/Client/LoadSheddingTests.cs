@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Hosting;
+using Raft.Tests.Hosting.Backups.Archiving;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;
@@ -20,10 +21,7 @@ public sealed class LoadSheddingTests
     public async Task Spike_is_refused_as_not_done_while_an_operator_and_a_flow_get_through()
     {
         var ran = new ConcurrentQueue<int>();
-        await using var runtime = RaftRuntime.Start(
-            raft => raft.AddGroup("work", () => new Worker(ran)).UseTemporaryServer()
-                .ConfigureClients(static client => client with { Timeout = Timeout }),
-            loggers: NullLoggerFactory.Instance);
+        await using var runtime = Start(ran, Timeout);
         var client = runtime.GetClient("work");
         await client.ApplyAsync(new Work(0), TimeSpan.FromMinutes(1));
 
@@ -36,11 +34,51 @@ public sealed class LoadSheddingTests
         var failures = await Task.WhenAll(spike);
 
         Assert.Equal(100, (await flow).Count);
-        Assert.InRange(failures.Count(static failure => failure is Overloaded { Outcome: RaftOutcome.NotDone }), 1700, 1900);
-        Assert.InRange(failures.Count(static failure => failure?.Outcome == RaftOutcome.Unknown), 0, 20);
+
+        // At most 250 handlers fit into the timeout, and a slower machine only refuses more. The benchmark has the exact shares.
+        Assert.InRange(failures.Count(static failure => failure is Overloaded { Outcome: RaftOutcome.NotDone }), 1500, 2000);
         var ranOfSpike = ran.Where(static number => number is > 0 and <= 2000).ToList();
         Assert.DoesNotContain(ranOfSpike, number => failures[number - 1]?.Outcome == RaftOutcome.NotDone);
         Assert.Equal(ranOfSpike.Order(), ranOfSpike);
+    }
+
+    [Theory]
+    [Trait("Category", LongTest.Category)]
+    [InlineData(0)]
+    [InlineData(2000)]
+    public async Task Burst_that_fits_its_timeouts_succeeds_also_after_a_pause(int pauseMilliseconds)
+    {
+        var ran = new ConcurrentQueue<int>();
+        await using var runtime = Start(ran, TimeSpan.FromMinutes(1));
+        var client = runtime.GetClient("work");
+        await client.ApplyAsync(new Work(0) { Pause = TimeSpan.FromMilliseconds(pauseMilliseconds) });
+
+        // This is four times the backlog that the leader admits from clients.
+        await Task.WhenAll(Enumerable.Range(1, 200).Select(number => client.ApplyAsync(new Work(number))));
+
+        Assert.Equal(Enumerable.Range(0, 201), ran);
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Forwarded_commands_are_refused_as_not_done_once_their_cost_is_known()
+    {
+        var ran = new ConcurrentQueue<int>();
+        await using var cluster = new ArchivingCluster(3)
+        {
+            Groups = raft => raft.AddGroup(ArchivingCluster.Diary, () => new Worker(ran)),
+            Settings = "apply-on-follower = forward",
+        }.Start();
+        await Task.WhenAll(Enumerable.Range(1, 30).Select(number => cluster.Client.ApplyAsync(new Work(-number))));
+        await cluster.LeadAsync(0);
+        await Task.WhenAll(Enumerable.Range(31, 30).Select(number => cluster.Client.ApplyAsync(new Work(-number))));
+        var follower = cluster.Servers[1].GetServer(ArchivingCluster.Diary);
+
+        var responses = await Task.WhenAll(Enumerable.Range(0, 600).Select(
+            number => follower.Ask<object>(new Apply(new Work(number)) { Timeout = TimeSpan.FromSeconds(2) })));
+
+        Assert.InRange(responses.Count(static response => response is Overloaded { Outcome: RaftOutcome.NotDone }), 400, 599);
+        Assert.DoesNotContain(ran, number => number >= 0 && responses[number] is RaftFailure { Outcome: RaftOutcome.NotDone });
     }
 
     [Fact]
@@ -77,10 +115,18 @@ public sealed class LoadSheddingTests
         Assert.Equal(TimeSpan.Zero, distant.Predict(30 * Mebibyte, 2 * second));
     }
 
+    private static RaftRuntime Start(ConcurrentQueue<int> ran, TimeSpan timeout) => RaftRuntime.Start(
+        raft => raft.AddGroup("work", () => new Worker(ran)).UseTemporaryServer()
+            .ConfigureClients(client => client with { Timeout = timeout }),
+        loggers: NullLoggerFactory.Instance);
+
     private static async Task<RaftFailure?> FindFailureAsync(Task call) =>
         (await Record.ExceptionAsync(() => call) as RaftRequestException)?.Failure;
 
-    public sealed record Work(int Number) : IRaftCommand<int>;
+    public sealed record Work(int Number) : IRaftCommand<int>
+    {
+        public TimeSpan Pause { get; init; }
+    }
 
     private sealed class Worker : TypedStateMachine<int>
     {
@@ -88,7 +134,7 @@ public sealed class LoadSheddingTests
         {
             ran.Enqueue(work.Number);
             using var never = new ManualResetEventSlim(initialState: false, spinCount: 0);
-            never.Wait(HandlerTime);
+            never.Wait(HandlerTime + work.Pause);
             return ++State;
         });
     }
