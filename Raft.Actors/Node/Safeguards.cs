@@ -6,6 +6,7 @@ using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Scrubbing;
 
 namespace Raft.Actors.Node;
 
@@ -112,6 +113,12 @@ internal sealed class Safeguards(
                 _integrity.IsHashable ??= probed.IsHashable;
                 leader?.Checks.OnProbed(probed);
                 return true;
+            case BackgroundCheckEnded ended:
+                _integrity.OnCheckEnded(ended.Check, ended.Failure);
+                return true;
+            case ScrubEnded ended:
+                _integrity.OnCheckEnded(BackgroundCheck.StorageScrub, ended.Failure);
+                return storageRepair.Handle(ended);
             case CopyMarked:
                 _integrity.OnCopyMarked();
                 return true;

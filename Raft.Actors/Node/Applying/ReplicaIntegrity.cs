@@ -12,6 +12,9 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
 {
     private static readonly TimeSpan RepairWindow = TimeSpan.FromHours(1);
 
+    // The checks whose last run could not read all data, with the reasons.
+    private readonly SortedDictionary<BackgroundCheck, string> _failedChecks = [];
+
     // A random number that identifies this incarnation in integrity reports. It is generated when a leader first asks for a
     // report.
     private ulong? _incarnation;
@@ -115,9 +118,17 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
             ?? ReplayProblem
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
             ?? StorageDamage
-            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
+            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null)
+            ?? _failedChecks.Select(static check => DescribeFailure(check.Key, check.Value)).FirstOrDefault(),
         IsIsolated = IsIsolated,
         Repairs = History.Repairs,
+    };
+
+    private static string DescribeFailure(BackgroundCheck check, string reason) => check switch
+    {
+        BackgroundCheck.Hash => $"it failed to hash its state, so a divergence would go unnoticed: {reason}",
+        BackgroundCheck.StateScrub => $"it failed to scrub its state, so damage would go unnoticed: {reason}",
+        _ => $"it failed to scrub a file, so damage would go unnoticed: {reason}",
     };
 
     private string? ExplainNoChecks()
@@ -153,6 +164,22 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
         }
     }
 
+    public void OnCheckEnded(BackgroundCheck check, string? failure)
+    {
+        if (failure is null)
+        {
+            _failedChecks.Remove(check);
+            return;
+        }
+
+        _failedChecks[check] = failure;
+        if (check == BackgroundCheck.Hash)
+        {
+            _isChecked = false;
+            _report = null;
+        }
+    }
+
     public void OnHashCancelled(HashCancelled cancelled)
     {
         if (Check?.Index == cancelled.Index)
@@ -176,7 +203,8 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
             && result.Find(state.Self, state.Identity.Journal) is { Outcome: not ReplicaOutcome.NoHash } listed
             && listed.Hash == localCheck.Hash)
         {
-            _isChecked = true;
+            // A replica that has failed to hash its state asks for another check, even if the group stays idle.
+            _isChecked = !_failedChecks.ContainsKey(BackgroundCheck.Hash);
             SetCopyMark(listed.IsCopy);
         }
     }

@@ -56,9 +56,10 @@ internal sealed class StorageRepair(
             case NodeTick.Scrub:
                 effects.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
                 return true;
-            case ScrubEnded:
+            case ScrubEnded ended:
                 effects.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
-                Schedule(state.Settings.Integrity.ScrubInterval);
+                var settings = state.Settings.Integrity;
+                Schedule(ended.Failure is null ? settings.ScrubInterval : settings.FirstScrubDelay(state.Random));
                 return true;
             case SnapshotUnreadable unreadable:
                 OnSnapshotUnreadable(unreadable);

@@ -60,9 +60,9 @@ internal sealed class StateWitnesses(
 
     private void OpenViews(long index, WitnessState request, JournalIdentity journal)
     {
-        bool? isHashable = false;
-        var view = replica.Settings.AreChecksEnabled ? readers.TakeCanonicalSnapshot(out isHashable) : null;
-        if (isHashable is null)
+        Exception? failure = null;
+        var view = replica.Settings.AreChecksEnabled ? readers.TakeCanonicalSnapshot(out failure) : null;
+        if (failure is not null)
         {
             return;
         }

@@ -63,7 +63,7 @@ internal sealed class DurableState(
         }
 
         replica.Node.Tell(new StateOpened(state.LastApplied, state.LastAppliedTerm, state.Version, state.Group));
-        scrubs.Schedule(isFirst: true);
+        scrubs.Schedule(isSoon: true);
     }
 
     /// <summary>

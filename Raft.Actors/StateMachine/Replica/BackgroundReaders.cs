@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 
 namespace Raft.Actors.StateMachine.Replica;
@@ -20,20 +21,19 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
     private bool IsAtAppliedIndex => state.Disk is not null || replica.Settings.Snapshots.RestoreOnStart;
 
     /// <summary>Takes a canonical snapshot for hashing. Returns null if the state machine provides none.</summary>
-    /// <param name="isHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
+    /// <param name="failure">Why taking a snapshot has failed; null if it has not.</param>
     /// <param name="verb">What the log says has failed, if taking the snapshot does.</param>
-    public ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable, string verb = "hash")
+    public ICanonicalSnapshot? TakeCanonicalSnapshot(out Exception? failure, string verb = "hash")
     {
         state.Commit();
+        failure = null;
         try
         {
-            var snapshot = TakeCanonicalSnapshotOrThrow();
-            isHashable = snapshot is not null;
-            return snapshot;
+            return TakeCanonicalSnapshotOrThrow();
         }
         catch (Exception exception)
         {
-            isHashable = null;
+            failure = exception;
             OnReadFailed(verb, exception);
             return null;
         }
@@ -75,6 +75,10 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
         _readers.Where(reader => reader.Path.Name.StartsWith(prefix, StringComparison.Ordinal));
 
     public bool TryForget(IActorRef ended) => _readers.Remove(ended);
+
+    /// <summary>Reports the end of a check to the node, whose health fails until a check that could not run has run.</summary>
+    public void OnCheckEnded(BackgroundCheck check, Exception? failure) =>
+        replica.Node.Tell(new BackgroundCheckEnded(check, failure is StateDamagedException ? null : failure?.Message));
 
     public void OnReadFailed(string verb, Exception? failure)
     {

@@ -108,14 +108,15 @@ internal sealed class ReplicaChecks(
 
     public bool? IsHashable()
     {
-        using var snapshot = readers.TakeCanonicalSnapshot(out var isHashable);
-        return isHashable;
+        using var snapshot = readers.TakeCanonicalSnapshot(out var failure);
+        readers.OnCheckEnded(BackgroundCheck.Hash, failure);
+        return failure is null ? snapshot is not null : null;
     }
 
     private void StartHashing(long index, CheckStart start)
     {
         replica.Node.Tell(new HashStarted(index, start.Source));
-        if (readers.TakeCanonicalSnapshot(out var isHashable) is { } snapshot)
+        if (readers.TakeCanonicalSnapshot(out var failure) is { } snapshot)
         {
             var hasher = new StateHasher(state.Sessions.CanonicalBytes(), snapshot);
 
@@ -125,7 +126,8 @@ internal sealed class ReplicaChecks(
         }
         else
         {
-            replica.Node.Tell(new HashComputed(index, null, isHashable));
+            readers.OnCheckEnded(BackgroundCheck.Hash, failure);
+            replica.Node.Tell(new HashComputed(index, null, IsHashable: failure is null ? false : null));
         }
     }
 
@@ -135,6 +137,7 @@ internal sealed class ReplicaChecks(
         {
             _hashing = null;
             readers.OnReadFailed("hash", failure);
+            readers.OnCheckEnded(BackgroundCheck.Hash, failure);
             replica.Node.Tell(new HashComputed(hashing.Index, hashing.Hasher.Hash, IsHashable: true));
         }
     }

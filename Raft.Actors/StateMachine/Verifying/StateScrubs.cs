@@ -1,4 +1,5 @@
 using Raft.Actors.StateMachine.Replica;
+using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.StateMachine.Verifying;
 
@@ -7,11 +8,11 @@ internal sealed class StateScrubs(ReplicaContext replica, StateCondition conditi
 {
     private IActorRef? _scrubber;
 
-    public void Schedule(bool isFirst)
+    public void Schedule(bool isSoon)
     {
         if (replica.Settings.Integrity is { IsScrubbingEnabled: true } scrubbing)
         {
-            var delay = isFirst ? scrubbing.FirstScrubDelay(replica.Random) : scrubbing.ScrubInterval;
+            var delay = isSoon ? scrubbing.FirstScrubDelay(replica.Random) : scrubbing.ScrubInterval;
             replica.Timers.StartSingleTimer(ReplicaTick.Scrub, ReplicaTick.Scrub, delay);
         }
     }
@@ -20,7 +21,7 @@ internal sealed class StateScrubs(ReplicaContext replica, StateCondition conditi
     {
         if (condition.Fault is not null || condition.IsUnavailable)
         {
-            Schedule(isFirst: true);
+            Schedule(isSoon: true);
             return;
         }
 
@@ -46,7 +47,8 @@ internal sealed class StateScrubs(ReplicaContext replica, StateCondition conditi
         {
             _scrubber = null;
             readers.OnReadFailed("scrub", failure);
-            Schedule(isFirst: false);
+            readers.OnCheckEnded(BackgroundCheck.StateScrub, failure);
+            Schedule(isSoon: failure is not (null or StateDamagedException));
         }
     }
 

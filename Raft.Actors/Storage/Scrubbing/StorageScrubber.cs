@@ -13,7 +13,8 @@ namespace Raft.Actors.Storage.Scrubbing;
 internal sealed record BeginScrub(ImmutableArray<StoredSnapshot> Snapshots);
 
 /// <summary>Notifies the node that the scrub pass is complete.</summary>
-internal sealed record ScrubEnded;
+/// <param name="Failure">The first file that could not be read for a reason other than damage; null if there is none.</param>
+internal sealed record ScrubEnded(string? Failure);
 
 /// <summary>Notifies the node that a snapshot is damaged or was deleted during the pass. The node determines which.</summary>
 internal sealed record SnapshotUnreadable(StoredSnapshot Snapshot, string Reason);
@@ -50,6 +51,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
     private ChunkReader? _chunks;
     private IEnumerator<long>? _records;
     private string _segmentError = string.Empty;
+    private string? _failure;
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
@@ -112,6 +114,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
     private void Begin(BeginScrub begin)
     {
         _snapshots = new(begin.Snapshots);
+        _failure = null;
         if (SegmentJournals.Of(Context.System).TryGetValue(settings.PersistenceId, out _journal))
         {
             _journal.Tell(new ListSegments(), Self);
@@ -143,7 +146,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         }
         else
         {
-            Context.Parent.Tell(new ScrubEnded());
+            Context.Parent.Tell(new ScrubEnded(_failure));
         }
     }
 
@@ -175,7 +178,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         }
         else
         {
-            LogSkipped($"the snapshot of entry {_snapshots.Peek().Index}", error);
+            OnSkipped($"the snapshot of entry {_snapshots.Peek().Index}", error);
         }
 
         EndSnapshot(bytesRead: 0);
@@ -209,7 +212,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            LogSkipped(segment.Path, error);
+            OnSkipped(segment.Path, error);
         }
 
         EndSegment();
@@ -223,10 +226,13 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         Continue(bytesRead: 0);
     }
 
-    private void LogSkipped(string description, Exception error) =>
+    private void OnSkipped(string description, Exception error)
+    {
+        _failure ??= $"{description}: {error.Message}";
         _logger.Warning(
             "{Server} failed to scrub {File}: {Reason}. The next pass tries again",
             settings.PersistenceId, description, error.Message);
+    }
 
     private sealed record NextStep
     {

@@ -276,8 +276,8 @@ internal sealed class ConsistencyChecks(
         state.Append(admission.NewEntry(EntryKind.CheckResult, IntegrityFormat.Encode(result)));
         _startedIndex = state.Log.LastIndex;
         _concludedIndex = check.Index;
-        _comparedIncarnations =
-            [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
+        var compared = Reports.Where(report => HasReported(report, check.Index) && report.Hash is not null);
+        _comparedIncarnations = [.. compared.Select(static report => report.Incarnation)];
         _dueAt = null;
         effects.Timers.Cancel(NodeTick.Check);
     }

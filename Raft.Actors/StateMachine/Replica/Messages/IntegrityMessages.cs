@@ -51,6 +51,24 @@ internal sealed record ClearOutvotedMark
     public static readonly ClearOutvotedMark Instance = new();
 }
 
+/// <summary>The checks that read a replica's data in the background.</summary>
+internal enum BackgroundCheck
+{
+    /// <summary>The hash for a consistency check.</summary>
+    Hash,
+
+    /// <summary>The scrub of a state on disk.</summary>
+    StateScrub,
+
+    /// <summary>The scrub of the snapshots and the journal.</summary>
+    StorageScrub,
+}
+
+/// <summary>To the node: a background check has ended. Damage that it has found is reported separately.</summary>
+/// <param name="Check">The check.</param>
+/// <param name="Failure">Why it could not read all data; null if it could, or if it has found damage.</param>
+internal sealed record BackgroundCheckEnded(BackgroundCheck Check, string? Failure);
+
 /// <summary>To the node: hashing for the consistency check at this index was cancelled.</summary>
 internal sealed record HashCancelled(long Index);
 

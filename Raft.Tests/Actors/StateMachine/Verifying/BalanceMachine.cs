@@ -41,6 +41,9 @@ internal sealed class BalanceMachineBuild
     /// <summary>The number of the next snapshots that throw when they are read.</summary>
     public int UnreadableSnapshots { get; set; }
 
+    /// <summary>Whether a scrub throws, without having found damage.</summary>
+    public bool FailsScrubs { get; set; }
+
     public void FailHashes(int count, bool throwsInBlocks)
     {
         Snapshots = 0;
@@ -139,7 +142,7 @@ internal sealed class DurableBalanceMachine(BalanceMachineBuild build) : Balance
     public IEnumerable<long> Scrub()
     {
         Verify();
-        yield return sizeof(long);
+        yield return _build.FailsScrubs ? throw new IOException("too many open files") : sizeof(long);
     }
 
     public void Sync()

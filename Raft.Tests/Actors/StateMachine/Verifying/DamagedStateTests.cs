@@ -30,6 +30,21 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
+    public async Task Scrub_that_throws_is_a_problem_until_one_succeeds()
+    {
+        Integrity = Integrity with { ScrubInterval = TimeSpan.FromSeconds(3) };
+        var follower = (await StartWithState()).Follower;
+
+        BuildOf(follower.Id).FailsScrubs = true;
+        var status = await AwaitStatus(follower, static status => status.Integrity.Problem is not null);
+        BuildOf(follower.Id).FailsScrubs = false;
+
+        Assert.Contains("failed to scrub its state", status.Integrity.Problem, StringComparison.Ordinal);
+        Assert.False(status.Integrity.IsIsolated);
+        await AwaitStatus(follower, static status => status.Integrity is { Problem: null, Repairs: 0 });
+    }
+
+    [Fact]
     public async Task Server_that_cannot_open_its_damaged_state_stays_up_and_is_repaired()
     {
         var follower = (await StartWithState()).Follower;

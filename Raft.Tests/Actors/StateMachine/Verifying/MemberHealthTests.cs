@@ -62,6 +62,25 @@ public sealed class MemberHealthTests(ITestOutputHelper output) : IntegrityTest(
         Assert.True((await HealthAsync()).Needs(follower.Id));
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public async Task Hash_that_throws_fails_the_verdict_and_is_retried_in_an_idle_group(bool isLeader, bool throwsInBlocks)
+    {
+        var (leader, follower, _) = await StartThree();
+        var failing = isLeader ? leader : follower;
+        BuildOf(failing.Id).FailHashes(int.MaxValue, throwsInBlocks);
+        await Apply(leader, "pay");
+
+        await AwaitStatus(failing, static status => status.Integrity.Problem is not null);
+        Assert.Contains("failed to hash its state", (await HealthAsync()).Problem, StringComparison.Ordinal);
+
+        BuildOf(failing.Id).FailHashes(0, throwsInBlocks);
+        await AwaitConsistent(100);
+    }
+
     [Fact]
     public void Group_without_known_members_is_unavailable() => Assert.Equal(-1, GroupHealth.Of("test", []).Tolerance);
 
