@@ -76,7 +76,7 @@ internal sealed class ChangeEventWriter
             WriteText(output, "\"");
         }
 
-        WriteText(output, "}\n\n");
+        WriteText(output, change.IsExpired ? ",\"expired\":true}\n\n" : "}\n\n");
         _part = Part.Head;
         _offset = 0;
         return true;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Microsoft.AspNetCore.Http.Features;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
@@ -24,6 +25,10 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
     /// </summary>
     public const string StalenessHeader = "X-Raft-Staleness-Ms";
 
+    /// <summary>The header with the milliseconds that a key has left. A permanent key has none.</summary>
+    public const string TimeToLiveHeader = "X-Raft-TTL-Ms";
+
+    private const string TimeToLiveParameter = "ttl-ms";
     private const string ConsistencyParameter = "consistency";
     private const string MaxStalenessParameter = "max-staleness-ms";
     private const string PrefixParameter = "prefix";
@@ -41,6 +46,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
     {
         routes.MapMethods(KeyRoute, [HttpMethods.Get, HttpMethods.Head], (RequestDelegate)GetAsync);
         routes.MapPut(KeyRoute, (RequestDelegate)PutAsync);
+        routes.MapPatch(KeyRoute, (RequestDelegate)RenewAsync);
         routes.MapDelete(KeyRoute, (RequestDelegate)DeleteAsync);
         routes.MapGet("/kv", (RequestDelegate)ListAsync);
     }
@@ -89,6 +95,15 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                 $"{MaxStalenessParameter} '{RequestTarget.Truncate(text)}' must be a number of milliseconds, and requires "
                 + "consistency=bounded");
     }
+
+    private static long ParseTimeToLive(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
+        && milliseconds is > 0 and <= KeyValueLimits.MaxTimeToLive
+            ? milliseconds
+            : throw new RequestRefusedException(
+                StatusCodes.Status400BadRequest,
+                $"{TimeToLiveParameter} '{RequestTarget.Truncate(text)}' must be a number of milliseconds from 1 to "
+                + $"{KeyValueLimits.MaxTimeToLive} (3,650 days); a PUT without it makes the key permanent");
 
     private static void WriteStateHeaders(HttpContext context, GatewayResponse.Completed completed)
     {
@@ -144,6 +159,11 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
 
         context.Response.Headers.ETag = $"\"{value.Version}\"";
         context.Response.Headers[IndexHeader] = Text(value.Version);
+        if (value.TimeToLive is { } timeToLive)
+        {
+            context.Response.Headers[TimeToLiveHeader] = Text(timeToLive);
+        }
+
         context.Response.Headers.CacheControl = "no-store";
         context.Response.Headers.XContentTypeOptions = "nosniff";
         context.Response.ContentType = "application/octet-stream";
@@ -188,7 +208,12 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
             await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
             {
                 // Keys are percent-encoded as in a URL, because they need not be valid text.
-                Keys = list.Entries.Select(static entry => new { Key = PercentEncoding.Encode(entry.Key.Span), entry.Version }),
+                Keys = list.Entries.Select(static entry => new
+                {
+                    Key = PercentEncoding.Encode(entry.Key.Span),
+                    entry.Version,
+                    TtlMs = entry.TimeToLive,
+                }),
                 list.Truncated,
             });
         }
@@ -202,11 +227,33 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
     {
         var deadline = Deadline.After(settings.RequestTimeout);
         var target = Target(context);
-        target.AllowOnly(ConditionParser.ExpectParameter);
+        target.AllowOnly(ConditionParser.ExpectParameter, TimeToLiveParameter);
         var key = Key(target);
         var condition = ConditionParser.Read(context.Request.Headers, target);
+        var timeToLive = target.Parameter(TimeToLiveParameter) switch
+        {
+            null => 0,
+            "keep" => KeyValueCommand.KeepTimeToLive,
+            var text => ParseTimeToLive(text),
+        };
         var value = await ValueBodyReader.ReadAsync(context, deadline);
-        await WriteAsync(context, KeyValueCommand.Put(key, value, condition), deadline);
+        await WriteAsync(context, KeyValueCommand.Put(key, value, condition) with { TimeToLive = timeToLive }, deadline);
+    }
+
+    private async Task RenewAsync(HttpContext context)
+    {
+        var deadline = Deadline.After(settings.RequestTimeout);
+        var target = Target(context);
+        target.AllowOnly(ConditionParser.ExpectParameter, TimeToLiveParameter);
+        if (context.Features.GetRequired<IHttpRequestBodyDetectionFeature>().CanHaveBody)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status400BadRequest, "PATCH only renews a key, and takes no body; use PUT to change the value");
+        }
+
+        var timeToLive = ParseTimeToLive(target.Parameter(TimeToLiveParameter) ?? string.Empty);
+        var condition = ConditionParser.Read(context.Request.Headers, target);
+        await WriteAsync(context, KeyValueCommand.Renew(Key(target), timeToLive, condition), deadline);
     }
 
     private async Task DeleteAsync(HttpContext context)
@@ -261,6 +308,17 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                     context,
                     StatusCodes.Status200OK,
                     new { Outcome = JsonResponse.Text(RaftOutcome.Done), Deleted = result.Existed, completed.Term });
+                break;
+            case KeyValueResultKind.Committed:
+                context.Response.Headers.ETag = $"\"{result.Version}\"";
+                await JsonResponse.WriteAsync(
+                    context,
+                    StatusCodes.Status200OK,
+                    new { Outcome = JsonResponse.Text(RaftOutcome.Done), result.Version, completed.Term });
+                break;
+            case KeyValueResultKind.ConditionFailed when command.Condition.Kind == ConditionKind.None:
+                await JsonResponse.ErrorAsync(
+                    context, StatusCodes.Status404NotFound, "there is no such key to renew", RaftOutcome.NotDone);
                 break;
             case KeyValueResultKind.ConditionFailed:
                 if (result.Existed)

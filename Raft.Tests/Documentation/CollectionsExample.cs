@@ -48,6 +48,20 @@ public static class CollectionsExample
     }
 
     // docs/guide/collections.md: end
+    // docs/guide/collections.md: code
+    public static Task IssueAsync(IReplicatedDictionary<string, string> codes, string user, string code) =>
+        codes.SetAsync(user, code, TimeSpan.FromMinutes(5));
+
+    public static async Task<bool> RedeemAsync(IReplicatedDictionary<string, string> codes, string user, string code) =>
+        await codes.GetAsync(user) is { } issued && issued.Value == code
+        && await codes.TryCommitAsync(change => change.Remove(user, ifVersion: issued.Version));
+
+    // docs/guide/collections.md: end
+    // docs/guide/collections.md: limit
+    public static async Task<bool> MayTryAsync(IReplicatedDictionary<string, int> attempts, string user) =>
+        await attempts.AddOrUpdateAsync(user, 1, count => count + 1, TimeSpan.FromMinutes(1)) <= 3;
+
+    // docs/guide/collections.md: end
     public sealed class ShopOptions
     {
         public int Discount { get; set; }

@@ -116,6 +116,14 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         }
 
         Assert.Equal("w/x = @home", await change);
+        await AssertSucceedsAsync("\"outcome\": \"done\"", "kv", "put", "w/x", "soon", "--ttl", "3600");
+        await AssertSucceedsAsync("w/x = soon (expires in 3", "kv", "list", "w");
+        await AssertSucceedsAsync("\"outcome\": \"done\"", "kv", "renew", "w/x", "--ttl", "1");
+        while (await watch.StandardOutput.ReadLineAsync() is var line and not "w/x expired")
+        {
+            Assert.StartsWith("w/x = ", line, StringComparison.Ordinal);
+        }
+
         watch.Kill();
     }
 

@@ -6,12 +6,13 @@ using System.Text.Json;
 namespace Raft.Commands;
 
 /// <summary>
-/// The data commands: <c>get</c>, <c>put</c>, <c>delete</c>, <c>list</c>, <c>watch</c>, <c>quota</c> and <c>locks</c>.
+/// The data commands: <c>get</c>, <c>put</c>, <c>renew</c>, <c>delete</c>, <c>list</c>, <c>watch</c> and <c>quota</c>.
 /// </summary>
 internal static class KeyCommands
 {
     private const string Event = "event: ";
     private const string Data = "data: ";
+    private const long MaxTimeToLiveSeconds = 3650 * TimeSpan.SecondsPerDay;
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -30,24 +31,30 @@ internal static class KeyCommands
             DefaultValueFactory = static _ => string.Empty,
         };
 
-        var get = new CliCommand("get", "Print a key's raw value") { key };
+        var get = new CliCommand("get", "Print a key's raw value, and to standard error the time that it has left") { key };
         get.SetAction(
             (parsed, cancellationToken) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellationToken));
         yield return get;
 
-        var put = new CliCommand("put", "Write a key") { key, value, expected };
+        var ttl = CommandHelpers.Number("--ttl", "Seconds until the key expires. Default: never", 1, MaxTimeToLiveSeconds);
+        var put = new CliCommand("put", "Write a key") { key, value, expected, ttl };
         put.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
-            var condition = parsed.GetValue(expected) is { } text ? $"&expect={Uri.EscapeDataString(text)}" : string.Empty;
             return await servers.SendAndPrintAsync(
-                parsed, HttpMethod.Put, $"kv?key={parsed.Escaped(key)}{condition}",
+                parsed, HttpMethod.Put, WritePath(parsed, ttl),
                 body: parsed.GetValue(value) is { } valueText
                     ? Encoding.UTF8.GetBytes(valueText)
                     : await ReadStandardInputAsync(cancellationToken),
                 cancellationToken: cancellationToken);
         });
         yield return put;
+
+        var renewal = CommandHelpers.Number("--ttl", "Seconds from now until the key expires", 1, MaxTimeToLiveSeconds);
+        renewal.Required = true;
+        yield return options.WithRequest(
+            new("renew", "Give a key a new time to live, and keep its value") { key, expected, renewal },
+            parsed => (HttpMethod.Patch, WritePath(parsed, renewal)));
 
         yield return options.WithRequest(new("delete", "Delete a key") { key }, parsed =>
             (HttpMethod.Delete, $"kv?key={parsed.Escaped(key)}"));
@@ -67,6 +74,13 @@ internal static class KeyCommands
                 new[] { (Name: "size", Value: parsed.GetValue(size)), (Name: "dictionary", Value: parsed.GetValue(dictionary)) }
                     .Where(static parameter => parameter.Value is not null)
                     .Select(static parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}"))));
+
+        string WritePath(ParseResult parsed, Option<long?> timeToLive)
+        {
+            var condition = parsed.GetValue(expected) is { } text ? $"&expect={Uri.EscapeDataString(text)}" : null;
+            var expiry = parsed.GetValue(timeToLive) is { } seconds ? $"&ttl-ms={seconds * 1000}" : null;
+            return $"kv?key={parsed.Escaped(key)}{condition}{expiry}";
+        }
     }
 
     private static async Task<byte[]> ReadStandardInputAsync(CancellationToken cancellationToken)
@@ -113,7 +127,8 @@ internal static class KeyCommands
                 if (response.IsSuccessStatusCode)
                 {
                     var value = FormatValue(await response.Content.ReadAsByteArrayAsync(cancellationToken));
-                    await parsed.Output().WriteLineAsync($"{key} = {value}");
+                    var expiry = DescribeExpiry(response) is { } text ? $" ({text})" : null;
+                    await parsed.Output().WriteLineAsync($"{key} = {value}{expiry}");
                 }
                 else if (response.StatusCode != HttpStatusCode.NotFound)
                 {
@@ -159,10 +174,7 @@ internal static class KeyCommands
                     }
 
                     await output.WriteLineAsync(
-                        parsed.GetValue(options.AsJson) ? line[Data.Length..]
-                        : kind == "delete" ? $"{GetString(change.RootElement, "key")} deleted"
-                        : $"{GetString(change.RootElement, "key")} = "
-                            + FormatValue(change.RootElement.GetProperty("value").GetBytesFromBase64()));
+                        parsed.GetValue(options.AsJson) ? line[Data.Length..] : DescribeChange(change.RootElement));
                     await output.FlushAsync(cancellationToken);
                 }
             }
@@ -176,6 +188,22 @@ internal static class KeyCommands
         await error.WriteLineAsync("the server closed the watch; further changes are missed until you watch again");
         return ExitCode.Failure;
     }
+
+    private static string DescribeChange(JsonElement change)
+    {
+        var key = GetString(change, "key");
+        if (change.TryGetProperty("value", out var value))
+        {
+            return $"{key} = {FormatValue(value.GetBytesFromBase64())}";
+        }
+
+        return change.TryGetProperty("expired", out _) ? $"{key} expired" : $"{key} deleted";
+    }
+
+    private static string? DescribeExpiry(HttpResponseMessage response) =>
+        response.Headers.TryGetValues("X-Raft-TTL-Ms", out var values) && long.TryParse(values.First(), out var milliseconds)
+            ? FormattableString.Invariant($"expires in {milliseconds / 1000.0:0.0} s")
+            : null;
 
     private static string GetString(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
@@ -213,6 +241,11 @@ internal static class KeyCommands
 
         await using var output = Console.OpenStandardOutput();
         await response.Content.CopyToAsync(output, cancellationToken);
+        if (DescribeExpiry(response) is { } expiry)
+        {
+            await parsed.Error().WriteLineAsync($"{Environment.NewLine}({expiry})");
+        }
+
         return ExitCode.Success;
     }
 }

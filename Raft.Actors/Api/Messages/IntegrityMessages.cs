@@ -203,8 +203,8 @@ public sealed record IntegrityStatus
     [Key(1)] public string? NotChecked { get; init; }
 
     /// <summary>
-    /// Damage on this server or divergence in the group that is not repaired yet, a state that no snapshot can store, or a hash or
-    /// scrub whose last run has failed; null if none is known.
+    /// Damage on this server or divergence in the group that is not repaired yet, a state that no snapshot can store, or a hash
+    /// or scrub whose last run has failed; null if none is known.
     /// </summary>
     [Key(2)] public string? Problem { get; init; }
 

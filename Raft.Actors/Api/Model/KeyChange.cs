@@ -6,6 +6,9 @@ namespace Raft;
 /// <param name="Value">The new value, or <see langword="null"/> if the key was removed.</param>
 public sealed record KeyChange(long Index, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value)
 {
+    /// <summary>Whether a dictionary's key was removed because its time to live had passed.</summary>
+    public bool IsExpired { get; init; }
+
     /// <summary>The IDs of the schemas of a table's row, as a serialized history; null for other changes.</summary>
     internal byte[]? Schemas { get; init; }
 
@@ -13,5 +16,8 @@ public sealed record KeyChange(long Index, ReadOnlyMemory<byte> Key, ReadOnlyMem
     internal int Size => 64 + Key.Length + (Value?.Length ?? 0);
 
     internal KeyChange Copy() =>
-        new(Index, Key.ToArray(), Value is { } value ? new ReadOnlyMemory<byte>(value.ToArray()) : Value);
+        new(Index, Key.ToArray(), Value is { } value ? new ReadOnlyMemory<byte>(value.ToArray()) : Value)
+        {
+            IsExpired = IsExpired,
+        };
 }

@@ -274,12 +274,13 @@ public sealed record RaftSettings
     internal TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The maximum interval between log entries while a timer or the expiry of a lock is
-    /// pending (<c>raft.log-time-interval</c>). Must be between 10 ms and one day. The default is 2 seconds.
+    /// The interval between log entries while a timer, or the expiry of a lock or a key, is
+    /// near (<c>raft.log-time-interval</c>). Must be between 10 ms and one day. The default is 2 seconds.
     /// </summary>
     /// <remarks>
     /// An idle leader appends entries at this interval to advance log time, the replicated clock that is derived from entry
-    /// timestamps. A leader change delays the timed command by at most this interval plus the time without a leader.
+    /// timestamps. A leader change delays the timed command by at most this interval plus the time without a leader. While
+    /// the next one is far away, the interval grows to 1 % of the time that is left, but to no more than two minutes.
     /// </remarks>
     [Setting(min: "10ms", max: "1d")]
     public TimeSpan LogTimeInterval { get; init; }

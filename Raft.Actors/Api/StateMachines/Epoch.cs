@@ -35,6 +35,9 @@ public readonly record struct Epoch(EpochCause Cause, long Revision, long Timest
     /// <summary>Whether the restored state is known to come from another group, which may still be running.</summary>
     internal bool IsForeign { get; init; }
 
+    /// <summary>The log time at which a restored state was backed up; null if no backup has replaced the state.</summary>
+    internal long? BackupLogTime { get; init; }
+
     /// <summary>Returns the value from which a counter must continue, so that it repeats none of its lost values.</summary>
     /// <param name="lastKnown">The counter's highest value in the state that survived.</param>
     /// <returns>A number above <paramref name="lastKnown"/>: normally the Unix time in microseconds.</returns>

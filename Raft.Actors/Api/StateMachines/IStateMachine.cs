@@ -37,8 +37,8 @@ public readonly record struct Command(
     /// </summary>
     /// <remarks>
     /// Log time is the same on every replica and never decreases. It advances by the leaders' monotonic clocks and pauses
-    /// between leaders, so wall clock changes do not affect it. A leader change loses the time since the last entry, which is
-    /// at most <c>raft.log-time-interval</c> while a timer is pending.
+    /// between leaders, so wall clock changes do not affect it. A leader change loses the time since the last entry, which
+    /// <c>raft.log-time-interval</c> limits while a timer is pending.
     /// <para>Each group has its own log time. Restoring a backup raises it to the backup's, if that is higher.</para>
     /// </remarks>
     public long LogTime { get; init; }

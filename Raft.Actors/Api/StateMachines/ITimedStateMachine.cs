@@ -11,6 +11,14 @@ internal interface ITimedStateMachine
     /// batch of commands.
     /// </summary>
     TimedCommand? Next { get; }
+
+    /// <summary>
+    /// Provides an estimate of the current log time, in milliseconds, with which a query can say how much time is left. It
+    /// differs between the replicas, so no command may use it.
+    /// </summary>
+    void UseLogTimeEstimate(Func<long> estimate)
+    {
+    }
 }
 
 /// <summary>

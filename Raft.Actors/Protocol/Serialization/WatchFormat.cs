@@ -7,6 +7,7 @@ internal static class WatchFormat
 
     // The change is followed by schemas, which also apply to the later changes.
     private const byte HasSchemas = 2;
+    private const byte IsExpired = 4;
 
     public static void Write(ref WireWriter writer, ChangesRead message)
     {
@@ -18,7 +19,8 @@ internal static class WatchFormat
             writer.Index(change.Index);
             writer.Bytes(change.Key.Span);
             var hasSchemas = !change.Schemas.AsSpan().SequenceEqual(schemas);
-            writer.Byte((byte)((change.Value is null ? 0 : HasValue) | (hasSchemas ? HasSchemas : 0)));
+            var flags = (change.Value is null ? 0 : HasValue) | (hasSchemas ? HasSchemas : 0);
+            writer.Byte((byte)(flags | (change.IsExpired ? IsExpired : 0)));
             if (change.Value is { } value)
             {
                 writer.Bytes(value.Span);
@@ -43,10 +45,14 @@ internal static class WatchFormat
         {
             var index = reader.Index();
             var key = reader.Bytes();
-            var flags = reader.Choice(HasValue | HasSchemas, "flags of a change");
+            var flags = reader.Choice(HasValue | HasSchemas | IsExpired, "flags of a change");
             var value = (flags & HasValue) == 0 ? default(ReadOnlyMemory<byte>?) : reader.Bytes();
             schemas = (flags & HasSchemas) == 0 ? schemas : reader.Bytes().ToArray();
-            changes.Add(new KeyChange(index, key, value) { Schemas = schemas is [] ? null : schemas });
+            changes.Add(new KeyChange(index, key, value)
+            {
+                Schemas = schemas is [] ? null : schemas,
+                IsExpired = (flags & IsExpired) != 0,
+            });
         }
 
         return new ChangesRead(next, changes.MoveToImmutable()) { Source = new ChangeSource(reader.Group()) };

@@ -356,7 +356,7 @@ internal sealed class EntryApplier(
             {
                 state.Sessions.SkipTo(backupTime);
                 var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
-                state.StartEpoch(entry, EpochCause.Restore, step.IsForeign);
+                state.StartEpoch(entry, EpochCause.Restore, step.IsForeign, Math.Min(backupTime, state.Sessions.Time));
             }
 
             return true;

@@ -20,7 +20,17 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    // Each barrier costs a write on every server, and an object in the log archive. So a command that is far away may be late
+    // by one part in this many of the time that is left, but by no more than the interval of an idle archive.
+    private const int BarriersPerTimeLeft = 100;
+
+    private static readonly TimeSpan MaxBarrierInterval = TimeSpan.FromMinutes(2);
+
     private readonly LogRateLimiter _logLimiter = new();
+    private IStateMachine? _machine;
+
+    // The last applied entry, and the monotonic time at which it was applied.
+    private (long Index, TimeSpan At) _applied;
 
     // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
     private (Apply Command, long Due, bool WasOverdue)? _proposed;
@@ -29,9 +39,12 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     private long ClockOffset => WallTime.Reached - state.Sessions.Time;
 
+    private TimeSpan IdleTime => replica.Clock.HighResMonotonicClock - _applied.At;
+
     /// <summary>Proposes the timed commands that are overdue, or else waits for the next one.</summary>
     public void Schedule()
     {
+        FollowLogTime();
         if (FindTimers() is not { } timers || timers.GetNextDue(ClockOffset) is not { } due)
         {
             _proposed = null;
@@ -59,8 +72,8 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     }
 
     /// <summary>
-    /// Proposes the timed commands that are due. If none is, proposes a barrier instead to record the elapsed log time, because a
-    /// new leader continues from the last entry's log time.
+    /// Proposes the timed commands that are due. If none is, proposes a barrier now and then to record the elapsed log time,
+    /// because a new leader continues from the last entry's log time.
     /// </summary>
     public void OnCommandDue()
     {
@@ -73,6 +86,15 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         if (IsWithinInterval(due))
         {
             Propose(timers, due);
+            return;
+        }
+
+        // The wait stays short, because a step of the wall clock can make a timer for a time of day due.
+        var allowedDelay = Math.Min((due - state.Sessions.Time) / BarriersPerTimeLeft, MaxBarrierInterval.TotalMilliseconds);
+        var untilBarrier = TimeSpan.FromMilliseconds(allowedDelay) - IdleTime;
+        if (untilBarrier > TimeSpan.Zero)
+        {
+            Wait(TimeSpan.FromTicks(Math.Min(untilBarrier.Ticks, replica.Settings.LogTimeInterval.Ticks)));
             return;
         }
 
@@ -104,6 +126,20 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
                 replica.Metrics.TimerFailure = null;
                 Schedule();
                 break;
+        }
+    }
+
+    private void FollowLogTime()
+    {
+        if (_applied.Index != state.LastApplied)
+        {
+            _applied = (state.LastApplied, replica.Clock.HighResMonotonicClock);
+        }
+
+        if (_machine != state.Machine)
+        {
+            _machine = state.Machine;
+            (_machine as ITimedStateMachine)?.UseLogTimeEstimate(() => state.Sessions.Time + (long)IdleTime.TotalMilliseconds);
         }
     }
 

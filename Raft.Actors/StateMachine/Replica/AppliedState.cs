@@ -255,9 +255,9 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         replica.Changes?.Restored(Revision);
     }
 
-    public void StartEpoch(LogEntry entry, EpochCause cause, bool isForeign = false)
+    public void StartEpoch(LogEntry entry, EpochCause cause, bool isForeign = false, long? backupLogTime = null)
     {
-        var epoch = Sessions.StartEpoch(entry, cause) with { IsForeign = isForeign };
+        var epoch = Sessions.StartEpoch(entry, cause) with { IsForeign = isForeign, BackupLogTime = backupLogTime };
 
         // The feed comes first, because a state machine may pass the epoch on to it as a restore.
         replica.Changes?.StartEpoch(epoch);

@@ -43,6 +43,11 @@ public sealed class ChangeEventWriterTests
             WriteEvent(new KeyChange(9, key, null)));
     }
 
+    [Fact]
+    public void Expiry_is_a_delete_that_says_so() => Assert.Equal(
+        "id: 9\nevent: delete\ndata: {\"index\":9,\"key\":\"a\",\"expired\":true}\n\n",
+        WriteEvent(new KeyChange(9, "a"u8.ToArray(), null) { IsExpired = true }));
+
     private static string WriteEvent(KeyChange change)
     {
         var cursor = new ChangeEventWriter();

@@ -31,6 +31,57 @@ public sealed class HttpKeyValueTests
         Assert.True(get.Headers.CacheControl?.NoStore);
     }
 
+    [Fact]
+    public async Task Time_to_live_is_set_renewed_kept_and_dropped()
+    {
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
+        Assert.Equal(HttpStatusCode.NotFound, await SendAsync(HttpMethod.Patch, "?ttl-ms=5"));
+
+        await SendAsync(HttpMethod.Put, "?ttl-ms=5000");
+        Assert.Equal("5000", await ReadTimeLeftAsync());
+        Assert.Equal(HttpStatusCode.PreconditionFailed, await SendAsync(HttpMethod.Patch, "?ttl-ms=1&expect=other"));
+        Assert.Equal(HttpStatusCode.OK, await SendAsync(HttpMethod.Patch, "?ttl-ms=7000"));
+        await SendAsync(HttpMethod.Put, "?ttl-ms=keep");
+        Assert.Equal("7000", await ReadTimeLeftAsync());
+        Assert.Contains("\"ttlMs\": 7000", await fixture.Client.GetStringAsync("/kv"), StringComparison.Ordinal);
+        await SendAsync(HttpMethod.Put, string.Empty);
+        Assert.Null(await ReadTimeLeftAsync());
+
+        async Task<HttpStatusCode> SendAsync(HttpMethod method, string query)
+        {
+            using var request = new HttpRequestMessage(method, $"/kv/a{query}");
+            using var response = await fixture.Client.SendAsync(request);
+            return response.StatusCode;
+        }
+
+        async Task<string?> ReadTimeLeftAsync()
+        {
+            using var response = await fixture.Client.GetAsync("/kv/a");
+            return response.Headers.TryGetValues("X-Raft-TTL-Ms", out var values) ? values.Single() : null;
+        }
+    }
+
+    [Theory]
+    [InlineData("PUT", "?ttl-ms=0", "")]
+    [InlineData("PUT", "?ttl-ms=-1", "")]
+    [InlineData("PUT", "?ttl-ms=", "")]
+    [InlineData("PUT", "?ttl-ms=5s", "")]
+    [InlineData("PUT", "?ttl-ms=1798761600000", "")]
+    [InlineData("PUT", "?ttl=5", "")]
+    [InlineData("PATCH", "", "")]
+    [InlineData("PATCH", "?ttl-ms=keep", "")]
+    [InlineData("PATCH", "?ttl-ms=5", "a new value")]
+    [InlineData("DELETE", "?ttl-ms=5", "")]
+    public async Task Invalid_time_to_live_is_rejected_with_400(string method, string query, string body)
+    {
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
+        using var request = new HttpRequestMessage(new HttpMethod(method), $"/kv/a{query}") { Content = new StringContent(body) };
+
+        using var response = await fixture.Client.SendAsync(request);
+
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("size=0")]
@@ -114,7 +165,7 @@ public sealed class HttpKeyValueTests
     [InlineData("GET /kv?limit=1001", 400)]
     [InlineData("GET /kv?key=", 400)]
     [InlineData("PUT /kv/a", 411)]
-    [InlineData("PATCH /kv/a", 405)]
+    [InlineData("POST /kv/a", 405)]
     [InlineData("GET /nothing", 404)]
     public async Task Invalid_request_is_rejected_with_an_error_and_outcome_notDone(string request, int status)
     {

@@ -13,6 +13,7 @@ namespace Raft.Tests.Hosting.Collections;
 public sealed class QuotaRuleTests
 {
     private const int MiB = 1024 * 1024;
+    private const string StoppedClock = "0000000000000000" + "0000000000000000";
 
     private readonly ChangeFeed _feed = new(MiB);
     private readonly KeyValueStateMachine _machine;
@@ -79,21 +80,22 @@ public sealed class QuotaRuleTests
         CanonicalHash.Restore(_machine.TakeSnapshot(), restored.BeginRestore());
 
         Assert.Equal(new Usage(1, 200, 258), UsageOf(restored));
-        Assert.Equal("524B5603" + "0100000000000000" + "0201000000000000", HeaderOf(restored));
+        Assert.Equal("524B5604" + "0100000000000000" + "0201000000000000" + StoppedClock, HeaderOf(restored));
         Assert.Equal(((ICanonicalSnapshot)withoutQuota).Format, ((ICanonicalSnapshot)restored.TakeSnapshot()).Format);
 
         CanonicalHash.Restore(withoutQuota, restored.BeginRestore());
 
         Assert.Equal(new Usage(1, 200, 64 * MiB), UsageOf(restored));
-        Assert.Equal("524B5603" + "0100000000000000" + "0000000400000000", HeaderOf(restored));
+        Assert.Equal("524B5604" + "0100000000000000" + "0000000400000000" + StoppedClock, HeaderOf(restored));
     }
 
     [Theory]
-    [InlineData("524B5603" + "0000000000000000")]
-    [InlineData("524B5603" + "0000000000000000" + "0000000000000000")]
-    [InlineData("524B5601" + "0000000000000000" + "0100000000000000")]
     [InlineData("524B5604" + "0000000000000000" + "0100000000000000")]
-    public void Snapshot_with_an_invalid_quota_header_is_rejected(string header) =>
+    [InlineData("524B5604" + "0000000000000000" + "0000000000000000" + StoppedClock)]
+    [InlineData("524B5604" + "0000000000000000" + "0100000000000000" + "FFFFFFFFFFFFFFFF" + "0000000000000000")]
+    [InlineData("524B5603" + "0000000000000000" + "0100000000000000")]
+    [InlineData("524B5605" + "0000000000000000" + "0100000000000000" + StoppedClock)]
+    public void Snapshot_with_an_invalid_header_is_rejected(string header) =>
         Assert.Throws<InvalidDataException>(() => _machine.BeginRestore().Add(Convert.FromHexString(header)));
 
     [Fact]

@@ -23,6 +23,72 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
         Assert.Same(group[0].GetRequiredKeyedService<RaftClient>("own"), group[0].GetRequiredService<RaftClient>());
 
     [Fact]
+    public async Task Code_is_redeemed_once_and_a_rate_limit_keeps_its_period()
+    {
+        var codes = group.Open<string>("codes");
+        await IssueAsync(codes, "ann", "4711");
+        Assert.InRange((await codes.GetAsync("ann"))!.TimeToLive!.Value, TimeSpan.FromTicks(1), TimeSpan.FromMinutes(5));
+        Assert.False(await RedeemAsync(codes, "ann", "0815"));
+        Assert.True(await RedeemAsync(codes, "ann", "4711"));
+        Assert.False(await RedeemAsync(codes, "ann", "4711"));
+
+        var attempts = group.Open<int>("attempts");
+        Assert.True(await MayTryAsync(attempts, "ann"));
+        Assert.NotNull((await attempts.GetAsync("ann"))!.TimeToLive);
+        Assert.True(await attempts.TryRenewAsync("ann", TimeSpan.FromDays(1)));
+        await attempts.AddOrUpdateAsync("ann", 0, static count => count + 1);
+        Assert.True(await MayTryAsync(attempts, "ann"));
+        Assert.False(await MayTryAsync(attempts, "ann"));
+        Assert.True((await attempts.GetAsync("ann"))!.TimeToLive > TimeSpan.FromHours(23));
+    }
+
+    [Fact]
+    public async Task Watch_on_another_server_sees_each_kind_of_write_expire_but_no_renewal()
+    {
+        var leases = group.Open<int>("leases");
+        var moment = TimeSpan.FromMilliseconds(1);
+        var first = await leases.SetAsync("renewed", 1);
+        await leases.SetAsync("permanent", 1, TimeSpan.FromDays(1));
+        var last = await leases.SetAsync("permanent", 2);
+        Assert.False(await leases.TryRenewAsync("renewed", moment, ifVersion: last));
+        Assert.False(await leases.TryRenewAsync("absent", moment));
+        Assert.True(await leases.TryRenewAsync("renewed", moment, ifVersion: first));
+        await leases.TryAddAsync("added", 1, moment);
+        await leases.TryUpdateAsync("updated", 1, version: 0, moment);
+        await leases.TryCommitAsync(change => change.Set("committed", 1, timeToLive: moment));
+
+        var changes = await CollectionsGroup.TakeAsync(group.Open<int>("leases", 1).WatchAfterAsync(last), 7);
+
+        Assert.Equal(
+            ["added", "committed", "renewed", "updated"],
+            changes.Where(static change => change.IsExpired).Select(static change => change.Key).Order(StringComparer.Ordinal));
+        Assert.Equal(new Versioned<int>(2, last), await leases.GetAsync("permanent"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(-TimeSpan.TicksPerMillisecond)]
+    [InlineData((3650 * TimeSpan.TicksPerDay) + TimeSpan.TicksPerMillisecond)]
+    [InlineData(long.MaxValue)]
+    public async Task Invalid_time_to_live_is_refused_by_every_write(long ticks)
+    {
+        var keys = group.Open<int>("invalid");
+        var timeToLive = new TimeSpan(ticks);
+        Func<Task>[] writes =
+        [
+            () => keys.SetAsync("a", 1, timeToLive),
+            () => keys.TryAddAsync("a", 1, timeToLive),
+            () => keys.TryUpdateAsync("a", 1, 0, timeToLive),
+            () => keys.TryRenewAsync("a", timeToLive),
+            () => keys.AddOrUpdateAsync("a", 1, static value => value, timeToLive),
+            () => keys.TryCommitAsync(change => change.Set("a", 1, timeToLive: timeToLive)),
+        ];
+
+        await Assert.AllAsync(writes, static write => Assert.ThrowsAsync<ArgumentOutOfRangeException>("timeToLive", write));
+        Assert.Null(await keys.GetAsync("a"));
+    }
+
+    [Fact]
     public async Task Concurrent_writers_lose_no_update_and_a_watcher_sees_only_whole_transactions()
     {
         var filled = await group.Open<int>("stock").SetAsync("here", 20);

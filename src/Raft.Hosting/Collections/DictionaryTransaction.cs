@@ -32,11 +32,18 @@ public sealed class DictionaryTransaction<TKey, TValue>
     /// <param name="ifVersion">
     /// The version that the key must have, 0 if it must not exist, or <see langword="null"/> (the default) for no condition.
     /// </param>
+    /// <param name="timeToLive">
+    /// How long the key lives from this write on, from 1 ms to 3,650 days; <see langword="null"/> (the default) makes it
+    /// permanent.
+    /// </param>
     /// <returns>This transaction, for chaining.</returns>
-    /// <exception cref="ArgumentException">The transaction already contains the key, or already has 1,000 keys.</exception>
-    public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long? ifVersion = null)
+    /// <exception cref="ArgumentException">
+    /// The transaction already contains the key, or already has 1,000 keys; or the time to live is out of range.
+    /// </exception>
+    public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long? ifVersion = null, TimeSpan? timeToLive = null)
     {
-        Add(key, KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion)));
+        var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion));
+        Add(key, put with { TimeToLive = timeToLive is { } time ? KeyValueCommand.ToMilliseconds(time) : 0 });
         _changed.Add((key, ifVersion));
         _setsValue = true;
         return this;

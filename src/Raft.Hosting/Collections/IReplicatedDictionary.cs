@@ -19,6 +19,9 @@ namespace Raft.Collections;
 /// been applied. A cancelled write may also have been applied.</para>
 /// <para>A write or transaction that would increase the usage beyond the quota (see <see cref="SetQuotaAsync"/>) changes
 /// nothing, and throws a <see cref="RaftRequestException"/> with the failure <see cref="QuotaExceeded"/>.</para>
+/// <para>A write with a time to live makes the key expire, and a write without one makes it permanent. Only
+/// <c>AddOrUpdateAsync</c> keeps a key's time. It counts while the group has a leader, and no wall clock affects it, so a key may
+/// expire late, but never early (docs/guide/collections.md, Keys that expire).</para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -58,14 +61,23 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <returns>The entries, and the snapshot's version, which can be passed to <see cref="WatchAfterAsync"/>.</returns>
     Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Adds a key, or overwrites its value.</summary>
+    /// <summary>Adds a permanent key, or overwrites a key and makes it permanent.</summary>
     /// <param name="key">The key to set.</param>
     /// <param name="value">The new value.</param>
     /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
     /// <returns>The key's new version.</returns>
     Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellationToken = default);
 
-    /// <summary>Adds a key if it does not exist.</summary>
+    /// <summary>Adds or overwrites a key that expires.</summary>
+    /// <param name="key">The key to set.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="timeToLive">How long the key lives from this write on: from 1 ms to 3,650 days.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
+    /// <returns>The key's new version.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The time to live is not positive, or is too long.</exception>
+    Task<long> SetAsync(TKey key, TValue value, TimeSpan timeToLive, CancellationToken cancellationToken = default);
+
+    /// <summary>Adds a permanent key if it does not exist.</summary>
     /// <param name="key">The key to add.</param>
     /// <param name="value">The value.</param>
     /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
@@ -75,7 +87,16 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// </returns>
     Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellationToken = default);
 
-    /// <summary>Sets a key's value if the key still has the expected version (compare-and-set).</summary>
+    /// <summary>Adds a key that expires, if it does not exist.</summary>
+    /// <param name="key">The key to add.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="timeToLive">How long the key lives from this write on: from 1 ms to 3,650 days.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
+    /// <returns>Whether the key was added. An existing key keeps its value and its time.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The time to live is not positive, or is too long.</exception>
+    Task<bool> TryAddAsync(TKey key, TValue value, TimeSpan timeToLive, CancellationToken cancellationToken = default);
+
+    /// <summary>Sets a key's value and makes it permanent, if it still has the expected version (compare-and-set).</summary>
     /// <param name="key">The key to update.</param>
     /// <param name="value">The new value.</param>
     /// <param name="version">The expected version, or 0 if the key must not exist.</param>
@@ -86,7 +107,36 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// </returns>
     Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellationToken = default);
 
-    /// <summary>Adds a key, or updates its value with optimistic concurrency, so that no concurrent change is lost.</summary>
+    /// <summary>Sets a key's value and its time to live, if it still has the expected version (compare-and-set).</summary>
+    /// <param name="key">The key to update.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="version">The expected version, or 0 if the key must not exist.</param>
+    /// <param name="timeToLive">How long the key lives from this write on: from 1 ms to 3,650 days.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
+    /// <returns>Whether the value was set. If the version differs, nothing was changed.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The time to live is not positive, or is too long.</exception>
+    Task<bool> TryUpdateAsync(
+        TKey key, TValue value, long version, TimeSpan timeToLive, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Gives an existing key a new time to live. Its value and its version stay the same, and watches report no change.
+    /// </summary>
+    /// <param name="key">The key to renew. If it is permanent, it begins to expire.</param>
+    /// <param name="timeToLive">How long the key lives from now on, even if it had longer: from 1 ms to 3,650 days.</param>
+    /// <param name="ifVersion">
+    /// The version that the key must have, or <see langword="null"/> (the default) for any. Pass it if another process may have
+    /// added the key again after it expired.
+    /// </param>
+    /// <param name="cancellationToken">Stops waiting; the renewal may still be applied.</param>
+    /// <returns>Whether the key was renewed; <see langword="false"/> if it does not exist or has another version.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The time to live is not positive, or is too long.</exception>
+    Task<bool> TryRenewAsync(
+        TKey key, TimeSpan timeToLive, long? ifVersion = null, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Adds a permanent key, or updates a key's value with optimistic concurrency, so that no concurrent change is lost. An
+    /// existing key keeps its time to live.
+    /// </summary>
     /// <param name="key">The key to add or update.</param>
     /// <param name="added">The value to store if the key does not exist.</param>
     /// <param name="update">
@@ -104,6 +154,21 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// </remarks>
     Task<TValue> AddOrUpdateAsync(
         TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Adds a key that expires, or updates a key's value as
+    /// <see cref="AddOrUpdateAsync(TKey, TValue, Func{TValue, TValue}, CancellationToken)"/> does. An existing key keeps its own
+    /// time, so a counter covers a fixed period from its first update.
+    /// </summary>
+    /// <param name="key">The key to add or update.</param>
+    /// <param name="added">The value to store if the key does not exist.</param>
+    /// <param name="update">Computes the new value from the current one, again after each conflicting write.</param>
+    /// <param name="timeToLive">How long the key lives if this call adds it: from 1 ms to 3,650 days.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
+    /// <returns>The value that was stored.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The time to live is not positive, or is too long.</exception>
+    Task<TValue> AddOrUpdateAsync(
+        TKey key, TValue added, Func<TValue, TValue> update, TimeSpan timeToLive, CancellationToken cancellationToken = default);
 
     /// <summary>Removes a key.</summary>
     /// <param name="key">The key to remove.</param>
@@ -174,7 +239,7 @@ public interface IReplicatedDictionary<TKey, TValue>
 
 /// <summary>The usage of a quota, summed over all dictionaries that share it.</summary>
 /// <param name="Keys">The number of keys.</param>
-/// <param name="UsedBytes">The size of all stored keys and values, plus 160 bytes for each key.</param>
+/// <param name="UsedBytes">The size of all stored keys and values, plus 160 bytes for each key, or 216 if it expires.</param>
 /// <param name="QuotaBytes">The limit for <paramref name="UsedBytes"/>, beyond which growth is refused.</param>
 public sealed record QuotaUsage(long Keys, long UsedBytes, long QuotaBytes);
 
@@ -184,7 +249,14 @@ public sealed record QuotaUsage(long Keys, long UsedBytes, long QuotaBytes);
 /// <param name="Version">
 /// The version, greater than 0. A key's version increases with every write, even if the key was removed in between.
 /// </param>
-public sealed record Versioned<TValue>(TValue Value, long Version);
+public sealed record Versioned<TValue>(TValue Value, long Version)
+{
+    /// <summary>
+    /// The time that the key had left when the server read it; <see langword="null"/> for a permanent key, and for the result of
+    /// <c>GetAllAsync</c>. It is zero while the key waits to be deleted.
+    /// </summary>
+    public TimeSpan? TimeToLive { get; init; }
+}
 
 /// <summary>A change to a dictionary: a key was set or removed.</summary>
 /// <typeparam name="TKey">The type of the key.</typeparam>
@@ -197,6 +269,12 @@ public sealed record DictionaryChange<TKey, TValue>(TKey Key, TValue? Value, lon
     /// <summary>Whether the key was removed.</summary>
     [MemberNotNullWhen(false, nameof(Value))]
     public bool IsRemoved { get; init; }
+
+    /// <summary>
+    /// Whether the key was removed because its time to live had passed. A watch that has fallen behind, and reports only the
+    /// differences, does not know why a key is gone, and leaves this <see langword="false"/>.
+    /// </summary>
+    public bool IsExpired { get; init; }
 
     /// <summary>
     /// Whether the changes up to and including this one form a state that the dictionary actually had. It is

@@ -57,57 +57,50 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     }
 
     /// <inheritdoc />
-    public async Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
-        (await PutAsync(key, value, null, wasRead: false, cancellationToken).ConfigureAwait(false)).Version;
+    public Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
+        SetAsync(key, value, timeToLive: 0, cancellationToken);
+
+    /// <inheritdoc />
+    public Task<long> SetAsync(TKey key, TValue value, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        SetAsync(key, value, KeyValueCommand.ToMilliseconds(timeToLive), cancellationToken);
 
     /// <inheritdoc />
     public Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
         TryUpdateAsync(key, value, 0, cancellationToken);
 
     /// <inheritdoc />
-    public async Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellationToken = default) =>
-        (await PutAsync(key, value, version, wasRead: false, cancellationToken).ConfigureAwait(false)).Kind
-        == KeyValueResultKind.Written;
+    public Task<bool> TryAddAsync(TKey key, TValue value, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        TryUpdateAsync(key, value, 0, timeToLive, cancellationToken);
 
     /// <inheritdoc />
-    public async Task<TValue> AddOrUpdateAsync(
-        TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default)
+    public Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellationToken = default) =>
+        TryPutAsync(key, value, version, timeToLive: 0, wasRead: false, cancellationToken);
+
+    /// <inheritdoc />
+    public Task<bool> TryUpdateAsync(
+        TKey key, TValue value, long version, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        TryPutAsync(key, value, version, KeyValueCommand.ToMilliseconds(timeToLive), wasRead: false, cancellationToken);
+
+    /// <inheritdoc />
+    public async Task<bool> TryRenewAsync(
+        TKey key, TimeSpan timeToLive, long? ifVersion = null, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(update);
-        var started = Stopwatch.GetTimestamp();
-        using var ticket = _updates.Join(_format.WriteKey(key));
-        for (var conflicts = 0; ; conflicts++)
-        {
-            if (!await ticket.TryTakeTurnAsync(Remaining(conflicts), cancellationToken).ConfigureAwait(false))
-            {
-                throw TimedOut(conflicts);
-            }
-
-            // The read and the write each get a full timeout. With only the remainder, a long queue would make every call time
-            // out during its turn, some with an unknown outcome.
-            var current = await GetAsync(key, ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-            var value = current is null ? added : ticket.Run(update, current.Value);
-            var result = await PutAsync(key, value, current?.Version ?? 0, wasRead: true, cancellationToken)
-                .ConfigureAwait(false);
-            if (result.Kind == KeyValueResultKind.Written)
-            {
-                return value;
-            }
-
-            // Keep the turn while backing off: the next call in the queue would conflict with the same writer.
-            var limit = Math.Min(UpdateQueues.MaxBackoff.TotalMilliseconds, 5 * Math.Pow(2, conflicts));
-            await Task.Delay(TimeSpan.FromMilliseconds(limit * Random.Shared.NextDouble()), cancellationToken)
-                .ConfigureAwait(false);
-        }
-
-        TimeSpan Remaining(int conflicts) =>
-            _timeout - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } remaining ? remaining : throw TimedOut(conflicts);
-
-        RaftRequestException TimedOut(int conflicts) => new(new DeadlineExceeded(
-            RaftOutcome.NotDone, conflicts,
-            $"other updates of the key kept this one waiting for {_timeout.TotalSeconds} s; check that the group has a leader, "
-                + "spread the updates over more keys, or raise the client's timeout"));
+        var milliseconds = KeyValueCommand.ToMilliseconds(timeToLive);
+        var renewal = KeyValueCommand.Renew(_format.WriteKey(key), milliseconds, KeyValueCondition.Of(ifVersion));
+        var result = await _store.ApplyAsync(KeyValueCommandCodec.Encode(renewal), cancellationToken).ConfigureAwait(false);
+        return result.Kind == KeyValueResultKind.Committed;
     }
+
+    /// <inheritdoc />
+    public Task<TValue> AddOrUpdateAsync(
+        TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default) =>
+        AddOrUpdateAsync(key, added, update, addedTimeToLive: 0, cancellationToken);
+
+    /// <inheritdoc />
+    public Task<TValue> AddOrUpdateAsync(
+        TKey key, TValue added, Func<TValue, TValue> update, TimeSpan timeToLive,
+        CancellationToken cancellationToken = default) =>
+        AddOrUpdateAsync(key, added, update, KeyValueCommand.ToMilliseconds(timeToLive), cancellationToken);
 
     /// <inheritdoc />
     public async Task<bool> RemoveAsync(TKey key, CancellationToken cancellationToken = default)
@@ -159,6 +152,45 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         return _store.ApplyAsync(KeyValueQuota.CreateRequest(quotaBytes), cancellationToken);
     }
 
+    private async Task<TValue> AddOrUpdateAsync(
+        TKey key, TValue added, Func<TValue, TValue> update, long addedTimeToLive, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        var started = Stopwatch.GetTimestamp();
+        using var ticket = _updates.Join(_format.WriteKey(key));
+        for (var conflicts = 0; ; conflicts++)
+        {
+            if (!await ticket.TryTakeTurnAsync(Remaining(conflicts), cancellationToken).ConfigureAwait(false))
+            {
+                throw TimedOut(conflicts);
+            }
+
+            // The read and the write each get a full timeout. With only the remainder, a long queue would make every call time
+            // out during its turn, some with an unknown outcome.
+            var current = await GetAsync(key, ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+            var value = current is null ? added : ticket.Run(update, current.Value);
+            var timeToLive = current is null ? addedTimeToLive : KeyValueCommand.KeepTimeToLive;
+            var version = current?.Version ?? 0;
+            if (await TryPutAsync(key, value, version, timeToLive, wasRead: true, cancellationToken).ConfigureAwait(false))
+            {
+                return value;
+            }
+
+            // Keep the turn while backing off: the next call in the queue would conflict with the same writer.
+            var limit = Math.Min(UpdateQueues.MaxBackoff.TotalMilliseconds, 5 * Math.Pow(2, conflicts));
+            await Task.Delay(TimeSpan.FromMilliseconds(limit * Random.Shared.NextDouble()), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        TimeSpan Remaining(int conflicts) =>
+            _timeout - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } remaining ? remaining : throw TimedOut(conflicts);
+
+        RaftRequestException TimedOut(int conflicts) => new(new DeadlineExceeded(
+            RaftOutcome.NotDone, conflicts,
+            $"other updates of the key kept this one waiting for {_timeout.TotalSeconds} s; check that the group has a leader, "
+                + "spread the updates over more keys, or raise the client's timeout"));
+    }
+
     private async IAsyncEnumerable<DictionaryChange<TKey, TValue>> DecodeChangesAsync(
         IAsyncEnumerable<ImmutableArray<KeyChange>> batches, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -170,6 +202,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
                 yield return new(_format.ReadKey(key), value is { } bytes ? _format.ReadValue(key, bytes) : default, index)
                 {
                     IsRemoved = value is null,
+                    IsExpired = batch[i].IsExpired,
                     IsLast = i == batch.Length - 1,
                 };
             }
@@ -182,14 +215,23 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         var stored = _format.WriteKey(key);
         var read = new Read(KeyValueQuery.Get(stored).Encode(), consistency) { MaxStaleness = maxStaleness };
         var (found, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, cancellationToken).ConfigureAwait(false);
-        return found.Exists ? new(_format.ReadValue(stored, found.Bytes), found.Version) : null;
+        TimeSpan? timeToLive = found.TimeToLive is { } left ? TimeSpan.FromMilliseconds(left) : null;
+        return found.Exists ? new(_format.ReadValue(stored, found.Bytes), found.Version) { TimeToLive = timeToLive } : null;
     }
 
+    private async Task<long> SetAsync(TKey key, TValue value, long timeToLive, CancellationToken cancellationToken) =>
+        (await PutAsync(key, value, null, timeToLive, wasRead: false, cancellationToken).ConfigureAwait(false)).Version;
+
+    private async Task<bool> TryPutAsync(
+        TKey key, TValue value, long version, long timeToLive, bool wasRead, CancellationToken cancellationToken) =>
+        (await PutAsync(key, value, version, timeToLive, wasRead, cancellationToken).ConfigureAwait(false)).Kind
+        == KeyValueResultKind.Written;
+
     private async Task<KeyValueResult> PutAsync(
-        TKey key, TValue value, long? version, bool wasRead, CancellationToken cancellationToken)
+        TKey key, TValue value, long? version, long timeToLive, bool wasRead, CancellationToken cancellationToken)
     {
         var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(version));
-        var command = KeyValueCommandCodec.Encode(put);
+        var command = KeyValueCommandCodec.Encode(put with { TimeToLive = timeToLive });
         await RefuseLossyRewriteAsync(key, version, wasRead, cancellationToken).ConfigureAwait(false);
         return await _store.ApplyAsync(command, cancellationToken).ConfigureAwait(false);
     }

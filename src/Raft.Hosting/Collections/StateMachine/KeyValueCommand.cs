@@ -11,6 +11,9 @@ internal enum KeyValueCommandKind : byte
 
     /// <summary>Only evaluates a condition as part of a transaction, and changes nothing.</summary>
     Check = 3,
+
+    /// <summary>Gives an existing key a new time to live, and changes neither its value nor its version.</summary>
+    Renew = 4,
 }
 
 /// <summary>A change to one key, optionally conditional.</summary>
@@ -24,6 +27,32 @@ internal readonly record struct KeyValueCommand(
     ReadOnlyMemory<byte> Value,
     KeyValueCondition Condition)
 {
+    /// <summary>The <see cref="TimeToLive"/> of a put that leaves the key's expiry as it is.</summary>
+    public const long KeepTimeToLive = -1;
+
+    /// <summary>
+    /// The time to live of a put or a renewal, in milliseconds, or <see cref="KeepTimeToLive"/>. A put with 0 makes the key
+    /// permanent.
+    /// </summary>
+    public long TimeToLive { get; init; }
+
+    /// <summary>Converts a caller's time to live to milliseconds, and rounds it up.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The time is not positive, or is longer than the limit.</exception>
+    public static long ToMilliseconds(TimeSpan timeToLive)
+    {
+        if (timeToLive <= TimeSpan.Zero || timeToLive.TotalMilliseconds > KeyValueLimits.MaxTimeToLive)
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(timeToLive), timeToLive,
+                "A time to live must be positive, and at most 3,650 days. Leave it out for a permanent key, or remove the key.");
+        }
+
+        return (timeToLive.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond;
+    }
+
+    public static KeyValueCommand Renew(ReadOnlyMemory<byte> key, long timeToLive, KeyValueCondition condition = default) =>
+        new(KeyValueCommandKind.Renew, key, default, condition) { TimeToLive = timeToLive };
+
     public static KeyValueCommand Put(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, KeyValueCondition condition = default) =>
         new(KeyValueCommandKind.Put, key, value, condition);
@@ -37,6 +66,7 @@ internal readonly record struct KeyValueCommand(
     public bool Equals(KeyValueCommand other) =>
         Kind == other.Kind
         && Condition == other.Condition
+        && TimeToLive == other.TimeToLive
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span);
 

@@ -4,8 +4,8 @@ namespace Raft.Collections.StateMachine;
 
 /// <summary>
 /// Encodes and decodes commands. The layout is: format version, command kind, condition kind, key, the condition's version or
-/// value, and the value of a put. Logs store these bytes indefinitely, so a new layout requires a new format version. The
-/// error messages become command results that must be identical on all replicas, so they are part of the format too.
+/// value, the value of a put, and any time to live. Logs store these bytes indefinitely, so a new layout requires a new format
+/// version. The error messages become command results that must be identical on all replicas, so they are part of the format too.
 /// </summary>
 internal static class KeyValueCommandCodec
 {
@@ -35,6 +35,11 @@ internal static class KeyValueCommandCodec
             writer.Bytes(command.Value.Span);
         }
 
+        if (command.TimeToLive != 0)
+        {
+            writer.Signed(command.TimeToLive);
+        }
+
         return writer.ToArray();
     }
 
@@ -62,8 +67,16 @@ internal static class KeyValueCommandCodec
         var expectedVersion = condition == ConditionKind.Version ? reader.Signed() : 0;
         var expectedValue = condition == ConditionKind.Value ? reader.Bytes(0, KeyValueLimits.MaxExpectedValueBytes) : default;
         var value = kind == KeyValueCommandKind.Put ? reader.Value() : default;
-        return kind is >= KeyValueCommandKind.Put and <= KeyValueCommandKind.Check
-            ? new KeyValueCommand(kind, key, value, new KeyValueCondition(condition, expectedVersion, expectedValue))
-            : null;
+        long? timeToLive = reader.Remaining > 0 ? reader.Signed() : null;
+        var hasTime = timeToLive is > 0 and <= KeyValueLimits.MaxTimeToLive;
+        var isValid = kind switch
+        {
+            KeyValueCommandKind.Put => hasTime || timeToLive is null or KeyValueCommand.KeepTimeToLive,
+            KeyValueCommandKind.Renew => hasTime,
+            KeyValueCommandKind.Delete or KeyValueCommandKind.Check => timeToLive is null,
+            _ => false,
+        };
+        var command = new KeyValueCommand(kind, key, value, new KeyValueCondition(condition, expectedVersion, expectedValue));
+        return isValid ? command with { TimeToLive = timeToLive ?? 0 } : null;
     }
 }

@@ -4,7 +4,7 @@ namespace Raft.Collections.StateMachine;
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value.</param>
 /// <param name="Version">The revision of the command that wrote the value.</param>
-internal sealed record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version)
+internal record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version)
 {
     /// <summary>Creates a placeholder entry for looking up a key.</summary>
     public static KeyValueEntry Probe(ReadOnlyMemory<byte> key) => new(key, default, 0);
@@ -12,6 +12,14 @@ internal sealed record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<by
     /// <summary>Returns the entry with a version that is not below the given one.</summary>
     public KeyValueEntry AtLeast(long version) => Version < version ? this with { Version = version } : this;
 }
+
+/// <summary>An entry with a time to live. It is a type of its own, so that a permanent key takes no memory for it.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Value">The value.</param>
+/// <param name="Version">The revision of the command that wrote the value.</param>
+/// <param name="ExpiresAt">The last millisecond of the key's life, by the <see cref="KeyClock"/>.</param>
+internal sealed record ExpiringEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version, long ExpiresAt)
+    : KeyValueEntry(Key, Value, Version);
 
 /// <summary>Orders entries by the bytes of their keys, so that each replica iterates in the same order.</summary>
 internal sealed class KeyOrder : IComparer<KeyValueEntry>

@@ -21,6 +21,9 @@ internal static class KeyValueLimits
     /// <summary>The maximum size of a command: key, value, expected value and framing.</summary>
     public const int MaxCommandBytes = MaxKeyBytes + MaxValueBytes + MaxExpectedValueBytes + 64;
 
+    /// <summary>The maximum time to live, in milliseconds: 3,650 days. It refuses a Unix time given as seconds.</summary>
+    public const long MaxTimeToLive = 3650 * TimeSpan.MillisecondsPerDay;
+
     /// <summary>The maximum number of keys in a transaction.</summary>
     public const int MaxTransactionKeys = 1000;
 

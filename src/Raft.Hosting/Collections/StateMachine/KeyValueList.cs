@@ -5,10 +5,11 @@ internal static class KeyValueList
 {
     /// <summary>Lists the keys that have the query's prefix and sort after its start key, up to the size limits.</summary>
     public static KeyValueQueryResult.KeyList Keys(
-        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion)
+        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion, Func<KeyValueEntry, long?> timeLeft)
     {
         var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
-        return new([.. listed.Select(entry => new ListedKey(entry.Key, entry.AtLeast(minVersion).Version))], truncated);
+        var keys = listed.Select(entry => new ListedKey(entry.Key, entry.AtLeast(minVersion).Version, timeLeft(entry)));
+        return new([.. keys], truncated);
     }
 
     /// <summary>Lists keys like <see cref="Keys"/>, but includes their values.</summary>

@@ -5,7 +5,7 @@ namespace Raft.Collections.StateMachine;
 /// <summary>The result of a <see cref="KeyValueQuery"/>.</summary>
 internal abstract record KeyValueQueryResult
 {
-    private const byte FormatVersion = 2;
+    private const byte FormatVersion = 3;
     private const byte ValueKind = 1;
     private const byte CountKind = 2;
     private const byte KeysKind = 3;
@@ -22,6 +22,9 @@ internal abstract record KeyValueQueryResult
     public sealed record Value(long Version, ReadOnlyMemory<byte> Bytes) : KeyValueQueryResult
     {
         public bool Exists => Version > 0;
+
+        /// <summary>The milliseconds that the key has left; null if it is permanent.</summary>
+        public long? TimeToLive { get; init; }
     }
 
     /// <summary>The result of a count query.</summary>
@@ -59,6 +62,7 @@ internal abstract record KeyValueQueryResult
                 writer.Byte(ValueKind);
                 writer.Signed(value.Version);
                 writer.Bytes(value.Bytes.Span);
+                writer.Signed(value.TimeToLive ?? -1);
                 break;
             case Count count:
                 writer.Byte(CountKind);
@@ -79,6 +83,7 @@ internal abstract record KeyValueQueryResult
                 {
                     writer.Signed(entry.Version);
                     writer.Bytes(entry.Key.Span);
+                    writer.Signed(entry.TimeToLive ?? -1);
                 }
 
                 break;
@@ -105,13 +110,15 @@ internal abstract record KeyValueQueryResult
 
     private static KeyValueQueryResult? Read(ref WireReader reader) => reader.Byte() switch
     {
-        ValueKind => new Value(reader.Signed(), reader.Value()),
+        ValueKind => new Value(reader.Signed(), reader.Value()) { TimeToLive = ReadTimeToLive(ref reader) },
         CountKind => new Count(reader.Signed(), reader.Signed()),
         UsageKind => new Usage(reader.Signed(), reader.Signed(), reader.Signed()),
         KeysKind => ReadKeys(ref reader),
         PageKind => ReadPage(ref reader),
         _ => null,
     };
+
+    private static long? ReadTimeToLive(ref WireReader reader) => reader.Signed() is >= 0 and var left ? left : null;
 
     private static Page ReadPage(ref WireReader reader)
     {
@@ -135,12 +142,12 @@ internal abstract record KeyValueQueryResult
         while (entries.Count < count)
         {
             var version = reader.Signed();
-            entries.Add(new ListedKey(reader.Key(), version));
+            entries.Add(new ListedKey(reader.Key(), version, ReadTimeToLive(ref reader)));
         }
 
         return new KeyList(entries.ToImmutable(), truncated);
     }
 }
 
-/// <summary>A key and its version in the result of a list query.</summary>
-internal readonly record struct ListedKey(ReadOnlyMemory<byte> Key, long Version);
+/// <summary>A key, its version and the milliseconds that it has left, in the result of a list query.</summary>
+internal readonly record struct ListedKey(ReadOnlyMemory<byte> Key, long Version, long? TimeToLive = null);

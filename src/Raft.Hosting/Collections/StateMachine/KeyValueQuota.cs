@@ -17,6 +17,9 @@ internal static class KeyValueQuota
     /// </summary>
     public const int EntryOverhead = 160;
 
+    /// <summary>The further bytes of a key with a time to live: its expiry, and its node in <see cref="KeyExpiry"/>.</summary>
+    public const int ExpiryOverhead = 56;
+
     // Stored in the byte where a single command has its KeyValueCommandKind.
     private const byte Kind = 129;
 

@@ -5,24 +5,32 @@ namespace Raft.Collections.StateMachine;
 /// <summary>
 /// Rebuilds and validates the key-value store's entries from the blocks of a <see cref="KeyValueSnapshot"/>.
 /// </summary>
-/// <param name="complete">
-/// Installs the new state: the entries, the total size of their keys and values, and the quota.
-/// </param>
-internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.Builder, long, long> complete)
-    : IStateMachineRestore
+/// <param name="complete">Installs the new state.</param>
+internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IStateMachineRestore
 {
-    private readonly ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
-    private long _bytes;
+    // Leaves room to count on.
+    private const long MaxTime = long.MaxValue / 4 * 3;
+
     private long? _expected;
-    private long _quota;
     private KeyValueEntry? _last;
+
+    public ImmutableSortedSet<KeyValueEntry>.Builder Entries { get; } = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
+
+    public KeyExpiry Expiry { get; } = new();
+
+    /// <summary>The total size of the keys and values.</summary>
+    public long Bytes { get; private set; }
+
+    public long Quota { get; private set; }
+
+    public KeyClock Clock { get; private set; }
 
     /// <inheritdoc />
     public void Add(ReadOnlyMemory<byte> block)
     {
         if (_expected is null)
         {
-            (_expected, _quota) = ReadHeader(block.Span);
+            ReadHeader(block.Span);
             return;
         }
 
@@ -35,10 +43,10 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
     /// <inheritdoc />
     public void Check()
     {
-        if (_entries.Count != _expected)
+        if (Entries.Count != _expected)
         {
             throw new InvalidDataException(
-                $"the key-value store's snapshot has {_entries.Count} entries, but its header says "
+                $"the key-value store's snapshot has {Entries.Count} entries, but its header says "
                 + $"{_expected?.ToString() ?? "nothing, because it is missing"}");
         }
     }
@@ -49,8 +57,8 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         Check();
 
         // Freeze the tree now, which visits every new node. Otherwise the next TakeSnapshot would do so while commands wait.
-        _ = _entries.ToImmutable();
-        complete(_entries, _bytes, _quota);
+        _ = Entries.ToImmutable();
+        complete(this);
     }
 
     /// <inheritdoc />
@@ -59,7 +67,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         // There is nothing to release: the entries are garbage-collected.
     }
 
-    private static (long Count, long Quota) ReadHeader(ReadOnlySpan<byte> block)
+    private void ReadHeader(ReadOnlySpan<byte> block)
     {
         if (block.Length != KeyValueSnapshot.HeaderBytes
             || !block[..3].SequenceEqual(KeyValueSnapshot.Magic)
@@ -70,10 +78,19 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
                 + $"and are not a snapshot of the key-value store in format {KeyValueSnapshot.FormatVersion}");
         }
 
-        var quota = BinaryPrimitives.ReadInt64LittleEndian(block[12..]);
-        return quota <= 0
-            ? throw new InvalidDataException($"the key-value store's snapshot has the invalid quota {quota}")
-            : (BinaryPrimitives.ReadInt64LittleEndian(block[4..]), quota);
+        Quota = BinaryPrimitives.ReadInt64LittleEndian(block[12..]);
+        if (Quota <= 0)
+        {
+            throw new InvalidDataException($"the key-value store's snapshot has the invalid quota {Quota}");
+        }
+
+        Clock = new(BinaryPrimitives.ReadInt64LittleEndian(block[20..]), BinaryPrimitives.ReadInt64LittleEndian(block[28..]));
+        if (Clock is not { Now: >= 0 and <= MaxTime, LogTime: >= 0 })
+        {
+            throw new InvalidDataException($"the key-value store's snapshot has an invalid clock: {Clock}");
+        }
+
+        _expected = BinaryPrimitives.ReadInt64LittleEndian(block[4..]);
     }
 
     /// <summary>Reads the entry at the start of a block, and returns its encoded length.</summary>
@@ -87,13 +104,16 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         var version = BinaryPrimitives.ReadInt64LittleEndian(block);
         var keyLength = BinaryPrimitives.ReadInt32LittleEndian(block[8..]);
         var valueLength = BinaryPrimitives.ReadInt32LittleEndian(block[12..]);
+        var expiresAt = BinaryPrimitives.ReadInt64LittleEndian(block[16..]);
         if (version <= 0
+            || expiresAt < 0
+            || expiresAt > Clock.Now + KeyValueLimits.MaxTimeToLive
             || keyLength is < 1 or > KeyValueLimits.MaxKeyBytes
             || valueLength is < 0 or > KeyValueLimits.MaxValueBytes)
         {
             throw new InvalidDataException(
-                $"entry {_entries.Count} of the key-value store's snapshot is invalid: version {version}, key length "
-                + $"{keyLength}, value length {valueLength}");
+                $"entry {Entries.Count} of the key-value store's snapshot is invalid: version {version}, key length "
+                + $"{keyLength}, value length {valueLength}, expiry {expiresAt}");
         }
 
         var body = block[KeyValueSnapshot.EntryHeaderBytes..];
@@ -105,14 +125,21 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         var entry = new KeyValueEntry(body[..keyLength].ToArray(), body.Slice(keyLength, valueLength).ToArray(), version);
         if (_last is not null && KeyOrder.Instance.Compare(_last, entry) >= 0)
         {
-            throw new InvalidDataException($"entry {_entries.Count} of the key-value store's snapshot is out of order");
+            throw new InvalidDataException($"entry {Entries.Count} of the key-value store's snapshot is out of order");
         }
 
-        _entries.Add(entry);
-        _bytes += keyLength + valueLength;
+        if (expiresAt > 0)
+        {
+            var expiring = new ExpiringEntry(entry.Key, entry.Value, version, expiresAt);
+            Expiry.Add(expiring);
+            entry = expiring;
+        }
+
+        Entries.Add(entry);
+        Bytes += keyLength + valueLength;
         _last = entry;
         return KeyValueSnapshot.EntryHeaderBytes + keyLength + valueLength;
     }
 
-    private InvalidDataException Truncated() => new($"entry {_entries.Count} of the key-value store's snapshot is truncated");
+    private InvalidDataException Truncated() => new($"entry {Entries.Count} of the key-value store's snapshot is truncated");
 }

@@ -17,7 +17,7 @@ internal enum KeyValueResultKind : byte
     /// <summary>The command could not be decoded; nothing was changed.</summary>
     Malformed = 4,
 
-    /// <summary>All conditions of a transaction held, and its changes were applied; or the quota was set.</summary>
+    /// <summary>All conditions of a transaction held, and its changes were applied; or a renewal or a quota was set.</summary>
     Committed = 5,
 
     /// <summary>The command would have increased the usage beyond the quota; nothing was changed.</summary>

@@ -5,17 +5,18 @@ namespace Raft.Collections.StateMachine;
 
 /// <summary>
 /// A point-in-time snapshot of the key-value store. The first block holds "RKV", the format version, the number of
-/// entries and the quota. The other blocks hold whole entries (version, key and value) in key order.
+/// entries, the quota and the clock. The other blocks hold whole entries (version, expiry or 0, key and value) in key order.
 /// </summary>
 /// <param name="entries">The entries.</param>
 /// <param name="quota">The quota, in bytes.</param>
 /// <param name="minVersion">The version that is written for older entries.</param>
-internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota, long minVersion)
+/// <param name="clock">The clock by which keys expire.</param>
+internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota, long minVersion, KeyClock clock)
     : ICanonicalSnapshot
 {
-    public const byte FormatVersion = 3;
-    public const int HeaderBytes = 4 + sizeof(long) + sizeof(long);
-    public const int EntryHeaderBytes = sizeof(long) + sizeof(int) + sizeof(int);
+    public const byte FormatVersion = 4;
+    public const int HeaderBytes = 4 + (4 * sizeof(long));
+    public const int EntryHeaderBytes = sizeof(long) + sizeof(int) + sizeof(int) + sizeof(long);
 
     private const int BlockBytes = 64 * 1024;
 
@@ -60,6 +61,7 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
         BinaryPrimitives.WriteInt64LittleEndian(header, entry.Version);
         BinaryPrimitives.WriteInt32LittleEndian(header[8..], entry.Key.Length);
         BinaryPrimitives.WriteInt32LittleEndian(header[12..], entry.Value.Length);
+        BinaryPrimitives.WriteInt64LittleEndian(header[16..], (entry as ExpiringEntry)?.ExpiresAt ?? 0);
         block.Advance(EntryHeaderBytes);
         block.Write(entry.Key.Span);
         block.Write(entry.Value.Span);
@@ -72,6 +74,8 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
         header[3] = FormatVersion;
         BinaryPrimitives.WriteInt64LittleEndian(header[4..], entries.Count);
         BinaryPrimitives.WriteInt64LittleEndian(header[12..], quota);
+        BinaryPrimitives.WriteInt64LittleEndian(header[20..], clock.Now);
+        BinaryPrimitives.WriteInt64LittleEndian(header[28..], clock.LogTime);
         block.Advance(HeaderBytes);
     }
 }

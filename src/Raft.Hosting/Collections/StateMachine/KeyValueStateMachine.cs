@@ -12,13 +12,17 @@ namespace Raft.Collections;
 /// The entries form an immutable sorted set, so a change takes O(log n) time and all replicas iterate in the same order. A
 /// snapshot shares the current set; later changes copy the affected nodes instead of modifying them.
 /// <para>A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).</para>
+/// <para>A key with a time to live exists until a timed command has deleted it (<see cref="KeyExpiry"/>).</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule,
-    IContractSource, ICommandDescriber
+    IContractSource, ICommandDescriber, ITimedStateMachine
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
+    private KeyExpiry _expiry = new();
+    private KeyClock _clock;
+    private Func<long>? _estimateLogTime;
     private long _bytes;
     private long _quota = KeyValueQuota.DefaultBytes;
 
@@ -40,11 +44,17 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
     QuotaLevel IQuotaReporter.Quota => new(UsedBytes, _quota);
 
-    private long UsedBytes => _bytes + ((long)_entries.Count * KeyValueQuota.EntryOverhead);
+    TimedCommand? ITimedStateMachine.Next => _expiry.FindNext(_clock);
+
+    private long UsedBytes =>
+        _bytes + ((long)_entries.Count * KeyValueQuota.EntryOverhead) + ((long)_expiry.Count * KeyValueQuota.ExpiryOverhead);
+
+    void ITimedStateMachine.UseLogTimeEstimate(Func<long> estimate) => _estimateLogTime = estimate;
 
     /// <inheritdoc />
     public object? Apply(in Command command)
     {
+        _clock = _clock.AdvanceTo(command.LogTime);
         if (command.Value is not null)
         {
             _feed?.Applied(command.Revision, null);
@@ -55,6 +65,11 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         {
             _feed?.Applied(command.Revision, null);
             return SetQuota(command.Bytes, command.Revision).Encode();
+        }
+
+        if (KeyExpiry.IsCommand(command.Bytes.Span))
+        {
+            return DeleteExpired(command.Revision).Encode();
         }
 
         if (KeyValueTransaction.IsTransaction(command.Bytes.Span))
@@ -84,21 +99,21 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         KeyValueQueryResult result = decoded.Kind switch
         {
             KeyValueQueryKind.Get => Find(decoded.Key) is { } found
-                ? new KeyValueQueryResult.Value(found.Version, found.Value)
+                ? new KeyValueQueryResult.Value(found.Version, found.Value) { TimeToLive = EstimateTimeLeft(found) }
                 : new KeyValueQueryResult.Value(0, default),
             KeyValueQueryKind.Count => new KeyValueQueryResult.Count(_entries.Count, _bytes),
             KeyValueQueryKind.Usage => new KeyValueQueryResult.Usage(_entries.Count, UsedBytes, _quota),
             KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _minVersion, _feed?.Last ?? 0),
-            _ => KeyValueList.Keys(_entries.ToImmutable(), decoded, _minVersion),
+            _ => KeyValueList.Keys(_entries.ToImmutable(), decoded, _minVersion, EstimateTimeLeft),
         };
         return result.Encode();
     }
 
-    /// <summary>Admits removals, transactions that set no value, and changes of the quota.</summary>
+    /// <summary>Admits removals, expiries, renewals, transactions that set no value, and changes of the quota.</summary>
     /// <inheritdoc />
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         command is ReadOnlyMemory<byte> bytes
-        && (KeyValueQuota.IsCommand(bytes.Span)
+        && (KeyValueQuota.IsCommand(bytes.Span) || KeyExpiry.IsCommand(bytes.Span)
             || (KeyValueTransaction.IsTransaction(bytes.Span)
                 ? KeyValueTransaction.TryDecode(bytes, out var changes, out _)
                     && changes.All(static change => change.Kind != KeyValueCommandKind.Put)
@@ -106,6 +121,11 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
     string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command)
     {
+        if (KeyExpiry.IsCommand(command.Span))
+        {
+            return "Delete expired keys";
+        }
+
         if (KeyValueTransaction.IsTransaction(command.Span))
         {
             return KeyValueTransaction.TryDecode(command, out var changes, out _)
@@ -116,7 +136,8 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         return KeyValueCommandCodec.TryDecode(command, out var single, out _) ? Text(single) : null;
 
         static string Text(KeyValueCommand one) =>
-            $"{one.Kind} {Encoding.UTF8.GetString(one.Key.Span)}{(one.Condition == default ? null : " (conditional)")}";
+            $"{one.Kind} {Encoding.UTF8.GetString(one.Key.Span)}{(one.Condition == default ? null : " (conditional)")}"
+            + (one.TimeToLive > 0 ? $" for {one.TimeToLive} ms" : null);
     }
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) =>
@@ -127,17 +148,23 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     /// as in a backup of another group, so no conditional write with such a version may succeed.
     /// </summary>
     /// <inheritdoc />
-    public void OnEpochStarted(Epoch epoch) => _minVersion = epoch.Revision;
-
-    /// <inheritdoc />
-    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota, _minVersion);
-
-    /// <inheritdoc />
-    public IStateMachineRestore BeginRestore() => new KeyValueRestore((entries, bytes, quota) =>
+    public void OnEpochStarted(Epoch epoch)
     {
-        _entries = entries;
-        _bytes = bytes;
-        _quota = quota;
+        _minVersion = epoch.Revision;
+        _clock = _clock.ContinueIn(epoch);
+    }
+
+    /// <inheritdoc />
+    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota, _minVersion, _clock);
+
+    /// <inheritdoc />
+    public IStateMachineRestore BeginRestore() => new KeyValueRestore(restored =>
+    {
+        _entries = restored.Entries;
+        _expiry = restored.Expiry;
+        _clock = restored.Clock;
+        _bytes = restored.Bytes;
+        _quota = restored.Quota;
         _minVersion = 0;
     });
 
@@ -161,14 +188,22 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     /// <summary>Returns the bytes by which a command changes the usage, given its key's current entry.</summary>
     private static long GrowthOf(in KeyValueCommand command, KeyValueEntry? current)
     {
-        var before = current is null ? 0 : Size(current) + KeyValueQuota.EntryOverhead;
+        var wasExpiring = current is ExpiringEntry;
+        var isExpiring = command.TimeToLive > 0 || (command.TimeToLive == KeyValueCommand.KeepTimeToLive && wasExpiring);
+        var before = current is null ? 0 : Size(current) + OverheadOf(wasExpiring);
         return command.Kind switch
         {
-            KeyValueCommandKind.Put => command.Key.Length + command.Value.Length + KeyValueQuota.EntryOverhead - before,
+            KeyValueCommandKind.Put => command.Key.Length + command.Value.Length + OverheadOf(isExpiring) - before,
             KeyValueCommandKind.Delete => -before,
+            KeyValueCommandKind.Renew when !wasExpiring => KeyValueQuota.ExpiryOverhead,
             _ => 0,
         };
+
+        static int OverheadOf(bool isExpiring) => KeyValueQuota.EntryOverhead + (isExpiring ? KeyValueQuota.ExpiryOverhead : 0);
     }
+
+    private static bool IsConditionMet(in KeyValueCommand command, KeyValueEntry? current) =>
+        command.Condition.IsSatisfiedBy(current) && (current is not null || command.Kind != KeyValueCommandKind.Renew);
 
     /// <summary>
     /// Returns the refusal of a change that grows the usage beyond the quota, or null. A store that is already above its quota
@@ -196,7 +231,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
             return Malformed(error);
         }
 
-        if (!commands.All(command => command.Condition.IsSatisfiedBy(Find(command.Key))))
+        if (!commands.All(command => IsConditionMet(in command, Find(command.Key))))
         {
             return new KeyValueResult(KeyValueResultKind.ConditionFailed, Existed: false, Version: 0);
         }
@@ -222,7 +257,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     {
         var current = Find(command.Key);
         var existed = current is not null;
-        if (!command.Condition.IsSatisfiedBy(current))
+        if (!IsConditionMet(in command, current))
         {
             return new KeyValueResult(KeyValueResultKind.ConditionFailed, existed, current?.Version ?? 0);
         }
@@ -239,8 +274,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
         if (current is not null)
         {
-            _entries.Remove(current);
-            _bytes -= Size(current);
+            Remove(current);
         }
 
         if (command.Kind == KeyValueCommandKind.Delete)
@@ -248,11 +282,58 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
             return new KeyValueResult(KeyValueResultKind.Deleted, existed, revision);
         }
 
+        var expiresAt = FindExpiry(command.TimeToLive, current);
+        if (command.Kind == KeyValueCommandKind.Renew)
+        {
+            Add(current!.Key, current.Value, current.Version, expiresAt);
+            return new KeyValueResult(KeyValueResultKind.Committed, existed, current.Version);
+        }
+
         // Copy the bytes, because the decoded slices would keep the log entry's whole buffer in memory.
-        var entry = new KeyValueEntry(current?.Key ?? command.Key.ToArray(), command.Value.ToArray(), revision);
+        Add(current?.Key ?? command.Key.ToArray(), command.Value.ToArray(), revision, expiresAt);
+        return new KeyValueResult(KeyValueResultKind.Written, existed, revision);
+    }
+
+    private KeyValueResult DeleteExpired(long revision)
+    {
+        var batch = _expiry.SelectBatch(_clock);
+        batch.ForEach(Remove);
+        var changes = batch.Select(entry => new KeyChange(revision, entry.Key, null) { IsExpired = true });
+        _feed?.AppliedTogether(revision, [.. changes]);
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
+    }
+
+    private long? FindExpiry(long timeToLive, KeyValueEntry? current) => timeToLive switch
+    {
+        0 => null,
+        KeyValueCommand.KeepTimeToLive => (current as ExpiringEntry)?.ExpiresAt,
+        _ => _clock.Now + timeToLive,
+    };
+
+    // An idle group applies no command, so its clock stands still between the entries.
+    private long? EstimateTimeLeft(KeyValueEntry entry) => entry is ExpiringEntry expiring
+        ? Math.Max(0, expiring.ExpiresAt - _clock.AdvanceTo(_estimateLogTime?.Invoke() ?? 0).Now)
+        : null;
+
+    private void Add(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long version, long? expiresAt)
+    {
+        var entry = expiresAt is { } at ? new ExpiringEntry(key, value, version, at) : new KeyValueEntry(key, value, version);
         _entries.Add(entry);
         _bytes += Size(entry);
-        return new KeyValueResult(KeyValueResultKind.Written, existed, revision);
+        if (entry is ExpiringEntry expiring)
+        {
+            _expiry.Add(expiring);
+        }
+    }
+
+    private void Remove(KeyValueEntry entry)
+    {
+        _entries.Remove(entry);
+        _bytes -= Size(entry);
+        if (entry is ExpiringEntry expiring)
+        {
+            _expiry.Remove(expiring);
+        }
     }
 
     private KeyValueEntry? Find(ReadOnlyMemory<byte> key) =>
