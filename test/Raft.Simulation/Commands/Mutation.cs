@@ -482,6 +482,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. SlowServers,
         .. Unchecked,
         .. Overlooked,
+        .. Expiry,
         .. VerdictInputs,
         .. JournalReads,
         .. LowLevel,

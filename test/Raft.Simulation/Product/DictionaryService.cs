@@ -13,10 +13,17 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name) :
     private readonly List<RaftClient> _clients = [];
     private readonly Dictionary<KeyHistory, IssuedNumbers> _versions = [];
     private long[] _watched = [];
+    private ExpiringKeys? _expiring;
 
     public override string? FindUnfinished() => Peek(Group.Leader!, Keys[0]).SequenceEqual(_watched)
-        ? null
+        ? _expiring!.FindUnfinished()
         : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
+
+    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive)
+    {
+        _expiring?.OnBackupRead(archive);
+        return base.Read(key, blocks, archive);
+    }
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new KeyValueStateMachine(feed);
 
@@ -25,6 +32,8 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name) :
         AddKeys();
         Keys.ForEach(key => _versions[key] = new IssuedNumbers(Cluster, "key version"));
         _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => Connect(ClientSettings)));
+        _expiring = new ExpiringKeys(this, _clients[1]);
+        _expiring.Start();
         Cluster.Spawn(async () =>
         {
             while (!await Cluster.TryAsync(WatchAsync(Keys[0])))

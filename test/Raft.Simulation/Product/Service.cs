@@ -126,6 +126,9 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     /// <summary>Describes what the clients still wait for after the last write; null if nothing.</summary>
     public virtual string? FindUnfinished() => null;
 
+    /// <summary>Makes a call unless the operator keeps the clients away, and returns whether it succeeded.</summary>
+    public async Task<bool> TryCallAsync(Func<Task> call) => !IsClosed && await CountAsync(call());
+
     /// <summary>Reads a key from a replica's state machine.</summary>
     public virtual long[] Peek(Replica replica, KeyHistory key) =>
         QueryOn(replica, key) is { } result ? Decode(result) : [];

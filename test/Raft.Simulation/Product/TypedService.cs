@@ -130,9 +130,6 @@ internal sealed class TypedService(SimulatedCluster cluster, string name) : Serv
     public Task<bool> TrySendAsync(SetPermit command) =>
         Cluster.TryAsync(_clients[0].ApplyAsync(command, TimeSpan.FromSeconds(2)));
 
-    /// <summary>Makes a call unless the operator keeps the clients away, and returns whether it succeeded.</summary>
-    public async Task<bool> TryCallAsync(Func<Task> call) => !IsClosed && await CountAsync(call());
-
     public override string? FindUnfinished()
     {
         var leader = Group.Leader!;

@@ -1,0 +1,176 @@
+using Raft.Collections;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>
+/// Writes keys with a time to live, and checks them against a model that knows only true time: a key lives until the group has
+/// had a leader for that long since the last acknowledged write or renewal, and then stays gone.
+/// </summary>
+internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
+{
+    private static readonly TimeSpan LongTimeToLive = TimeSpan.FromHours(3);
+
+    // Log time counts in whole milliseconds, and a read's estimate adds another rounding.
+    private static readonly TimeSpan Rounding = TimeSpan.FromMilliseconds(5);
+
+    private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, "expiry");
+    private readonly ReplicatedDictionary<string, long> _codes = new(client, "codes");
+    private readonly ReplicatedDictionary<string, long> _licenses = new(client, "licenses");
+
+    // When the content of each backup was first seen, which is after it was taken.
+    private readonly Dictionary<object, TimeSpan> _backupTimes = [];
+    private HashSet<string> _watched = [];
+    private TimeSpan _leaderless;
+
+    private SimulatedCluster Cluster => service.Cluster;
+
+    /// <summary>The time for which the group may have had a leader.</summary>
+    private TimeSpan LedTime => Cluster.Now - _leaderless;
+
+    public void Start()
+    {
+        Cluster.Spawn(MeasureLeaderlessTimeAsync);
+        Cluster.Spawn(CheckLongLivedKeyAsync);
+        Cluster.Spawn(async () =>
+        {
+            while (!await Cluster.TryAsync(WatchAsync()))
+            {
+                await Cluster.PauseAsync();
+            }
+        });
+        Cluster.Spawn(async () =>
+        {
+            while (!Cluster.IsHealed)
+            {
+                await FollowKeyAsync($"code-{Cluster.NextNumber()}", TimeSpan.FromSeconds(_random.Pick(0.3, 1, 4)));
+                await Cluster.PauseAsync();
+            }
+        });
+    }
+
+    public void OnBackupRead(Archive archive) => _backupTimes.TryAdd(archive.Lists, Cluster.Now);
+
+    public string? FindUnfinished() => _watched.FirstOrDefault() is { } key
+        ? $"a key has not expired, or a watch has missed its expiry; {key}"
+        : null;
+
+    private async Task FollowKeyAsync(string key, TimeSpan timeToLive)
+    {
+        var start = Cluster.Now;
+        var validUntil = LedTime + timeToLive;
+        if (!await service.TryCallAsync(() => _codes.SetAsync(key, 0, timeToLive)))
+        {
+            return;
+        }
+
+        var isGone = false;
+        var renewals = _random.Next(4);
+        while (!Cluster.IsHealed && !IsRewoundSince(start))
+        {
+            // A renewal often meets the command that expires its key.
+            var isRacing = renewals > 0 && _random.Chance(0.5) && validUntil > LedTime;
+            await Cluster.DelayAsync(isRacing ? validUntil - LedTime : timeToLive * _random.Fraction() / 2);
+            var sentAt = LedTime;
+            var isRenewal = renewals-- > 0;
+            var exists = false;
+            if (!await service.TryCallAsync(async () => exists = await (isRenewal ? RenewAsync() : ExistsAsync()))
+                || IsRewoundSince(start))
+            {
+                continue;
+            }
+
+            if (exists && isGone)
+            {
+                Cluster.Report($"an expired key has come back; {key}");
+            }
+            else if (!exists && LedTime < validUntil)
+            {
+                Cluster.Report($"a key expired early; {key} had {(validUntil - LedTime).TotalSeconds} s left");
+            }
+            else if (!exists && isGone)
+            {
+                Cluster.Coverage.Add("key expired");
+                return;
+            }
+
+            isGone = !exists;
+            validUntil = exists && isRenewal ? sentAt + timeToLive : validUntil;
+        }
+
+        Task<bool> RenewAsync() => _codes.TryRenewAsync(key, timeToLive);
+
+        async Task<bool> ExistsAsync() => await _codes.GetAsync(key) is not null;
+    }
+
+    /// <summary>Checks the time left of a key that outlives the run, and so is in its backups. Its value is its birth.</summary>
+    private async Task CheckLongLivedKeyAsync()
+    {
+        while (!Cluster.IsHealed)
+        {
+            await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+            var start = Cluster.Now;
+            Versioned<long>? read = null;
+            if (!await service.TryCallAsync(async () => read = await _licenses.GetAsync("license")))
+            {
+                continue;
+            }
+
+            if (read is null)
+            {
+                await service.TryCallAsync(() => _licenses.TryAddAsync("license", Cluster.Now.Ticks, LongTimeToLive));
+                continue;
+            }
+
+            // The time from a backup to its restore does not count.
+            var age = Cluster.Now - new TimeSpan(read.Value);
+            if (service.Rewinds is [.., { Restored: { } content } restore] && restore.End < start
+                && _backupTimes.TryGetValue(content, out var backupAt) && read.Value < backupAt.Ticks && backupAt < restore.Start)
+            {
+                Cluster.Coverage.Add("expiring key restored");
+                age -= restore.Start - backupAt;
+            }
+
+            if (read.TimeToLive is not { } left || left > LongTimeToLive || left + Rounding < LongTimeToLive - age)
+            {
+                Cluster.Report($"a key has the wrong time left; {read.TimeToLive} of {LongTimeToLive} at the age of {age}");
+            }
+        }
+    }
+
+    /// <summary>Follows the keys. Nobody removes one, so each removal is an expiry.</summary>
+    private async Task WatchAsync()
+    {
+        var all = await _codes.GetAllAsync();
+        _watched = [.. all.Value.Keys];
+        await foreach (var change in _codes.WatchAfterAsync(all.Version))
+        {
+            var isNews = change.IsRemoved ? _watched.Remove(change.Key) : _watched.Add(change.Key);
+            if (!isNews || change.IsExpired != change.IsRemoved)
+            {
+                Cluster.Report($"a watch reports an expiry wrongly; {change}");
+            }
+        }
+    }
+
+    private async Task MeasureLeaderlessTimeAsync()
+    {
+        while (!Cluster.IsHealed)
+        {
+            var start = Cluster.Now;
+            var before = FindLeaderlessState();
+            await Cluster.PauseAsync();
+            if (before is not null && before == FindLeaderlessState())
+            {
+                _leaderless += Cluster.Now - start;
+            }
+        }
+
+        // Every new leader changes the result. A deposed leader's entries may still be committed, so it counts too.
+        (ReplicaGroup, int)? FindLeaderlessState() => service.Group.Replicas.Any(static one => one.Node?.Role == RaftRole.Leader)
+            ? null
+            : (service.Group, service.Group.Elections);
+    }
+
+    private bool IsRewoundSince(TimeSpan time) => service.Rewinds.Exists(rewind => rewind.End >= time);
+}
