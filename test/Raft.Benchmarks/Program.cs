@@ -5,6 +5,7 @@ using Raft.Benchmarks.Deploys;
 using Raft.Benchmarks.Effects;
 using Raft.Benchmarks.Endurance;
 using Raft.Benchmarks.Entities;
+using Raft.Benchmarks.Expiry;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
 using Raft.Benchmarks.Lifecycle;
@@ -37,6 +38,7 @@ try
         ["advance", .. var options] => EffectsCommand.RunAdvance(options),
         ["flood", .. var options] => await FloodCommand.RunAsync(options),
         ["overload", .. var options] => await OverloadCommand.RunAsync(options),
+        ["expiry", .. var options] => await ExpiryCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
@@ -99,6 +101,8 @@ static int Usage()
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]
           overload  spikes of commands whose handler takes 10 ms; exits with 1 if a target is missed; 3 minutes
                     [--kinds typed,low-level] [--factors 2,4,20] [--seconds S] [--clients 1|2|3]
+          expiry    the latency of other requests while many keys expire at once; exits with 1 above 100 ms
+                    [--keys N] [--servers N in this process] [--seconds S from the first write to the expiry]
           longrun   millions of entries into a small state: memory and disk usage over time, and the final restart time
                     [--entries N] [--servers N]
           snapshot  a large key-value state: taking a snapshot under load, installing it on an empty follower, and
