@@ -1,8 +1,15 @@
+using Akka.Persistence;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
+using Raft.Actors.Storage.Scrubbing;
+using Raft.Actors.Storage.Segments;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 
@@ -72,14 +79,19 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Handles a message for which the current role has no rule. The most frequent ones come first.</summary>
+    /// <summary>
+    /// Handles a message for which the current role has no rule. Each type has one owner, so the order of the cases means
+    /// nothing. The most frequent ones come first.
+    /// </summary>
     private void HandleInAnyRole(object message)
     {
         switch (message)
         {
-            case NodeTick.Flush:
-                OnFlush();
+            case NodeTick tick:
+                OnTick(tick);
                 break;
+
+            // The log
             case AppliedUpTo applied:
                 _machine.OnApplied(applied);
                 break;
@@ -88,6 +100,23 @@ internal sealed partial class RaftNode
                 break;
             case EntryUnreadable unreadable:
                 OnEntryUnreadable(unreadable);
+                break;
+            case ReadAppliedEntries read:
+                _archive.OnRead(read, _leader?.UnconfirmedFor ?? TimeSpan.Zero, _leader?.ClockOffset);
+                break;
+            case DeleteMessagesSuccess deleted:
+                _compaction.OnDeleted(deleted);
+                break;
+            case DeleteMessagesFailure failed:
+                _compaction.OnDeleteFailed(failed);
+                break;
+
+            // Requests that a follower sends to the leader
+            case ReadIndexResponse response:
+                _followerReads.OnReadIndexResponse(response);
+                break;
+            case ReplyReceived { Request: PendingForward pending } received:
+                _forwarder.OnResponse(pending, received.Response);
                 break;
             case ForwardedRequest forwarded:
                 // A request is forwarded at most once: a node that is not the leader rejects it, whatever its forwarding
@@ -102,38 +131,188 @@ internal sealed partial class RaftNode
                 _forwarder.OnConnectionReset();
                 _followerReads.OnRequestLost();
                 break;
-            case ReadAppliedEntries read:
-                _archive.OnRead(read, _leader?.UnconfirmedFor ?? TimeSpan.Zero, _leader?.ClockOffset);
+
+            // Snapshots. A chunk from the leader, InstallSnapshot, is a message of the follower's role.
+            case ViewTaken view:
+                _snapshots.OnViewTaken(view);
+                break;
+            case ChunksStored stored:
+                _receivedState.OnChunksStored(stored);
+                break;
+            case SnapshotStored stored:
+                OnSnapshotStored(stored.Snapshot);
+                break;
+            case SnapshotFailed failed:
+                _snapshots.OnFailed(failed.Number, failed.Reason);
+                break;
+            case StateChunk chunk:
+                _receivedState.OnStateChunk(chunk);
+                break;
+            case CheckpointReached reached:
+                OnCheckpointReached(reached.Checkpoint);
+                break;
+
+            // The bootstrap, and other histories of the group
+            case RequestBootstrap request:
+                _bootstrapper.OnRequestBootstrap(request);
+                break;
+            case RequestBootstrapVote request:
+                _bootstrapper.OnRequestBootstrapVote(request);
+                break;
+            case BootstrapVoteResponse response:
+                _bootstrapper.OnBootstrapVoteResponse(response);
+                break;
+            case BootstrapEntryWritten written:
+                _bootstrapper.OnBootstrapEntryWritten(written);
+                break;
+            case SurvivorDiscovered discovered:
+                _bootstrapper.OnSurvivorSeen(discovered.Server);
                 break;
             case RecoveryDiscovered discovered:
                 OnRecoveryDiscovered(discovered);
                 break;
-            case NodeTick.LeadershipTransfer:
-                _leadershipTransfer.OnTick();
+
+            // The state machine
+            case StateMachineCreated created:
+                OnStateMachineCreated(created);
                 break;
-            case NodeTick.Retry:
-                _faults.OnRetry();
+            case VersionSupported supported:
+                _machine.OnVersionReported(supported.Version);
                 break;
+            case DiskReserveRuleFound found:
+                _machine.OnDiskReserveRuleFound(found);
+                break;
+            case StateOpened opened:
+                _machine.OnOpened(opened);
+                break;
+            case StateLoaded loaded:
+                OnStateLoaded(loaded);
+                break;
+            case StateLoadFailed failed:
+                _snapshotSelector.OnLoadFailed(failed);
+                break;
+            case ReplacementChecked result:
+                _restores.OnReplacementChecked(result, _leader?.Admission);
+                break;
+            case DataChecked result:
+                _health.Release.OnChecked(result);
+                break;
+            case StateMachineFault fault:
+                OnFault(fault);
+                break;
+            case StateIsolated isolated:
+                OnIsolated(isolated);
+                break;
+            case StateInvalidated invalidated:
+                OnStateInvalidated(invalidated);
+                break;
+            case Terminated terminated when terminated.ActorRef.Equals(_effects.StateMachine):
+                _faults.RestartNode("its state machine actor was stopped");
+                break;
+
+            // Damage and erasure
+            case IIntegrityReport report:
+                _safeguards.OnIntegrityReport(report, _leader);
+                break;
+            case StateDamagedException damage:
+                _effects.TellStateMachine(damage);
+                break;
+            case JournalQuarantined:
+                _health.Integrity.OnJournalQuarantined();
+                break;
+            case ScrubEnded ended:
+                _safeguards.OnScrubEnded(ended, _leader);
+                break;
+            case SnapshotUnreadable unreadable:
+                _storageRepair.OnSnapshotUnreadable(unreadable);
+                break;
+            case SegmentDamaged damaged:
+                _storageRepair.OnSegmentDamaged(damaged);
+                break;
+            case StateErased erased:
+                _erasure.OnStateErased(erased);
+                break;
+            case SegmentSealed segment:
+                _erasure.OnSealed(segment.LastSequenceNr ?? 0);
+                break;
+
+            // The supervisor
             case FilesLost lost:
                 OnFilesLost(lost);
                 break;
             case SettingsChanged changed:
                 OnSettingsChanged(changed.Settings);
                 break;
-            case var _ when !DispatchToComponents(message) && !IsForAnotherRole(message):
+
+            // These belong to an election or a leadership that has ended.
+            case PreVoteResponse or VoteResponse or TimeoutNow or RequestReadIndex or IFollowerReport or LaterTermSeen
+                or CommandDue or ProposalsEvaluated or DrainEffects:
+                break;
+            default:
                 Unhandled(message);
                 break;
         }
     }
 
-    /// <summary>Offers a message to each component. The installer claims the snapshots that come from the leader.</summary>
-    private bool DispatchToComponents(object message) =>
-        _followerReads.Handle(message) || _forwarder.Handle(message) || _snapshotInstaller.Handle(message)
-        || _adoption.Handle(message) || _snapshots.Handle(message) || _compaction.Handle(message) || _bootstrapper.Handle(message)
-        || HandleStateMachineReport(message) || _safeguards.Handle(message, _leader);
+    /// <summary>Handles a timer. The others belong to a role, or only make the node run <see cref="Settle"/>.</summary>
+    private void OnTick(NodeTick tick)
+    {
+        switch (tick)
+        {
+            case NodeTick.Flush:
+                OnFlush();
+                break;
+            case NodeTick.Reads:
+                _followerReads.OnTick();
+                break;
+            case NodeTick.Forwarding:
+                _forwarder.OnTick();
+                break;
+            case NodeTick.ForwardingReset:
+                _forwarder.FailLost();
+                break;
+            case NodeTick.LeadershipTransfer:
+                _leadershipTransfer.OnTick();
+                break;
+            case NodeTick.Bootstrap:
+                _bootstrapper.OnTick();
+                break;
+            case NodeTick.Retry:
+                _faults.OnRetry();
+                break;
+            case NodeTick.Scrub:
+                _storageRepair.OnScrubDue();
+                break;
+        }
+    }
 
-    /// <summary>Returns whether a message belongs to an election or a leadership that has ended, and can be ignored.</summary>
-    private static bool IsForAnotherRole(object message) => message
-        is PreVoteResponse or VoteResponse or TimeoutNow or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen
-        or CommandDue or ProposalsEvaluated or DrainEffects;
+    private void OnSnapshotStored(StoredSnapshot snapshot)
+    {
+        switch (_snapshots.FindOrigin(snapshot))
+        {
+            case SnapshotOrigin.Taken or SnapshotOrigin.Adopted:
+                _snapshots.OnStored(snapshot);
+                break;
+            case SnapshotOrigin.Received:
+                _snapshotInstaller.OnStored(snapshot);
+                break;
+        }
+    }
+
+    /// <summary>Completes the snapshot of a state on disk, now that the state is durable up to the snapshot's index.</summary>
+    private void OnCheckpointReached(StoredSnapshot checkpoint)
+    {
+        switch (_snapshots.FindOrigin(checkpoint))
+        {
+            case SnapshotOrigin.Taken:
+                _snapshots.CompleteTaken(checkpoint);
+                break;
+            case SnapshotOrigin.Received:
+                _snapshotInstaller.Install(checkpoint);
+                break;
+            case SnapshotOrigin.Adopted:
+                _adoption.OnCheckpointReached(checkpoint);
+                break;
+        }
+    }
 }

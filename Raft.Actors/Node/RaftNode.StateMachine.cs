@@ -7,47 +7,10 @@ namespace Raft.Actors.Node;
 /// <summary>The reports of the state machine's actor. The node keeps its log and its vote, whatever happens there.</summary>
 internal sealed partial class RaftNode
 {
-    private bool HandleStateMachineReport(object message)
+    private void OnStateLoaded(StateLoaded loaded)
     {
-        switch (message)
-        {
-            case StateMachineCreated created:
-                OnStateMachineCreated(created);
-                return true;
-            case VersionSupported supported:
-                _machine.OnVersionReported(supported.Version);
-                return true;
-            case DiskReserveRuleFound found:
-                _machine.OnDiskReserveRuleFound(found);
-                return true;
-            case StateOpened opened:
-                _machine.OnOpened(opened);
-                return true;
-            case StateLoaded loaded:
-                _machine.OnLoaded(loaded.Snapshot, loaded.Progress);
-                _safeguards.PublishIntegrity(_leader);
-                return true;
-            case StateLoadFailed failed:
-                _snapshotSelector.OnLoadFailed(failed);
-                return true;
-            case ReplacementChecked result:
-                _restores.OnReplacementChecked(result, _leader?.Admission);
-                return true;
-            case StateMachineFault fault:
-                OnFault(fault);
-                return true;
-            case StateIsolated isolated:
-                OnIsolated(isolated);
-                return true;
-            case StateInvalidated invalidated:
-                OnStateInvalidated(invalidated);
-                return true;
-            case Terminated terminated when terminated.ActorRef.Equals(_effects.StateMachine):
-                _faults.RestartNode("its state machine actor was stopped");
-                return true;
-            default:
-                return false;
-        }
+        _machine.OnLoaded(loaded.Snapshot, loaded.Progress);
+        _safeguards.PublishIntegrity(_leader);
     }
 
     private void OnStateMachineCreated(StateMachineCreated created)

@@ -1,5 +1,7 @@
 using Akka.Event;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Follower;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
@@ -117,14 +119,11 @@ internal sealed partial class RaftNode
 
     private void Stopping(object message)
     {
-        _forwarder.Handle(message);
         switch (message)
         {
-            case NodeTick.Flush:
-                OnFlush();
-                break;
-            case AppliedUpTo applied:
-                _machine.OnApplied(applied);
+            case NodeTick.Flush or NodeTick.Forwarding or NodeTick.ForwardingReset or AppliedUpTo
+                or ReplyReceived { Request: PendingForward }:
+                HandleInAnyRole(message);
                 break;
             case StopRecorded recorded:
                 _isStopWaitingForRecord = false;
@@ -138,7 +137,7 @@ internal sealed partial class RaftNode
                 _faults.OnFault(fault);
                 break;
             case ViewTaken or SnapshotStored or SnapshotFailed when _isStopWaitingForSnapshot:
-                _snapshots.Handle(message);
+                HandleInAnyRole(message);
                 break;
             case ViewTaken view:
                 view.Discard(_logger);

@@ -60,6 +60,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly RetainedSnapshots _retainedSnapshots;
     private readonly SnapshotCoordinator _snapshots;
     private readonly SnapshotInstaller _snapshotInstaller;
+    private readonly ReceivedState _receivedState;
     private readonly SnapshotSelector _snapshotSelector;
     private readonly StateAdoption _adoption;
     private readonly ArchiveSource _archive;
@@ -115,8 +116,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _snapshots = new SnapshotCoordinator(
             state, effects, _machine, integrity, _retainedSnapshots, _observations, environment.EarlySnapshots);
         _restores = new RestoreRequests(state, effects, _machine, _snapshots, _leadershipTransfer);
-        _snapshotInstaller = new SnapshotInstaller(
-            state, effects, _machine, integrity, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
+        _receivedState = new ReceivedState(state, effects, _machine, integrity, _faults, _snapshots, _membership);
+        _snapshotInstaller = new SnapshotInstaller(state, effects, _retainedSnapshots, _snapshots, _receivedState, _observations);
         _snapshotSelector = new SnapshotSelector(state, effects, _retainedSnapshots, _machine);
         _adoption = new StateAdoption(state, effects, _machine, _retainedSnapshots, _snapshots);
         _archive = new ArchiveSource(state, effects, _machine);
@@ -132,7 +133,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _forwarder = new RequestForwarder(state, effects);
         var release = new ReleaseReadiness(state, effects, _machine);
         _health = new LocalHealth(state, _bootstrapper, _machine, integrity, release, _snapshots, _adoption);
-        _safeguards = new Safeguards(state, effects, _machine, _health, _faults, disk, _storageRepair, _erasure);
+        _safeguards = new Safeguards(state, effects, _machine, _health, _faults, disk, _storageRepair);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         var queries = new QueryDispatcher(state, effects, _machine.Shared.Queries);
         _followerReads = new FollowerReadHandler(state, effects, _machine, _health, queries, firstSequence);

@@ -18,7 +18,7 @@ namespace Raft.Actors.Node;
 /// <remarks>A parameter <c>leader</c> is the leader role, or null if this server does not lead.</remarks>
 internal sealed class Safeguards(
     NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, StateMachineFaultHandler faults,
-    DiskMonitor disk, StorageRepair storageRepair, Erasure erasure)
+    DiskMonitor disk, StorageRepair storageRepair)
 {
     private readonly ReplicaIntegrity _integrity = health.Integrity;
     private IntegrityChanged _reported = new(health.Integrity.History, health.Integrity.IsolationReason);
@@ -46,28 +46,51 @@ internal sealed class Safeguards(
         faults.RebuildIfSkipped();
     }
 
-    /// <summary>Handles a message, and returns false if it is not for a safeguard.</summary>
-    public bool Handle(object message, LeaderRole? leader)
+    public void OnIntegrityReport(IIntegrityReport report, LeaderRole? leader)
     {
-        switch (message)
+        switch (report)
         {
-            case DataChecked result:
-                health.Release.OnChecked(result);
-                return true;
-            case JournalQuarantined:
-                _integrity.OnJournalQuarantined();
-                return true;
-            case StateDamaged when _integrity.Damage is not null:
-                return true;
+            case HashingProbed probed:
+                _integrity.IsHashable ??= probed.IsHashable;
+                leader?.Checks.OnProbed(probed);
+                break;
+            case BackgroundCheckEnded ended:
+                _integrity.OnCheckEnded(ended.Check, ended.Failure);
+                break;
+            case CopyMarked:
+                _integrity.OnCopyMarked();
+                break;
+            case HashStarted started:
+                _integrity.OnHashStarted(started);
+                break;
+            case HashComputed computed:
+                _integrity.OnHashComputed(computed);
+                break;
+            case HashCancelled cancelled:
+                _integrity.OnHashCancelled(cancelled);
+                break;
+            case DisputeChanged changed:
+                _integrity.OnDisputeChanged(changed.Check, changed.ConfirmedBuild);
+                break;
+            case CheckConcluded concluded:
+                OnCheckConcluded(concluded.Check);
+                break;
+            case StateDamaged damaged when _integrity.Damage is null:
+                effects.Logger.Error("{Server} found damage in its state: {Damage}", state.Name, damaged.Reason);
+                _integrity.OnDamaged(damaged.Reason);
+                break;
+            case RepairBlocked blocked:
+                _integrity.OnRepairBlocked(blocked.Reason);
+                break;
         }
 
-        if (HandleIntegrityReport(message, leader))
-        {
-            PublishIntegrity(leader);
-            return true;
-        }
+        PublishIntegrity(leader);
+    }
 
-        return storageRepair.Handle(message) || erasure.Handle(message);
+    public void OnScrubEnded(ScrubEnded ended, LeaderRole? leader)
+    {
+        storageRepair.OnScrubEnded(ended);
+        OnIntegrityReport(new BackgroundCheckEnded(BackgroundCheck.StorageScrub, ended.Failure), leader);
     }
 
     /// <summary>Records that the state machine has taken its state out of service, as requested or after a lost vote.</summary>
@@ -102,53 +125,6 @@ internal sealed class Safeguards(
         {
             _reported = changed;
             effects.Tell(effects.Supervisor, changed);
-        }
-    }
-
-    private bool HandleIntegrityReport(object message, LeaderRole? leader)
-    {
-        switch (message)
-        {
-            case HashingProbed probed:
-                _integrity.IsHashable ??= probed.IsHashable;
-                leader?.Checks.OnProbed(probed);
-                return true;
-            case BackgroundCheckEnded ended:
-                _integrity.OnCheckEnded(ended.Check, ended.Failure);
-                return true;
-            case ScrubEnded ended:
-                _integrity.OnCheckEnded(BackgroundCheck.StorageScrub, ended.Failure);
-                return storageRepair.Handle(ended);
-            case CopyMarked:
-                _integrity.OnCopyMarked();
-                return true;
-            case HashStarted started:
-                _integrity.OnHashStarted(started);
-                return true;
-            case HashComputed computed:
-                _integrity.OnHashComputed(computed);
-                return true;
-            case HashCancelled cancelled:
-                _integrity.OnHashCancelled(cancelled);
-                return true;
-            case DisputeChanged changed:
-                _integrity.OnDisputeChanged(changed.Check, changed.ConfirmedBuild);
-                return true;
-            case CheckConcluded concluded:
-                OnCheckConcluded(concluded.Check);
-                return true;
-            case StateDamaged damaged:
-                effects.Logger.Error("{Server} found damage in its state: {Damage}", state.Name, damaged.Reason);
-                _integrity.OnDamaged(damaged.Reason);
-                return true;
-            case StateDamagedException damage:
-                effects.TellStateMachine(damage);
-                return true;
-            case RepairBlocked blocked:
-                _integrity.OnRepairBlocked(blocked.Reason);
-                return true;
-            default:
-                return false;
         }
     }
 

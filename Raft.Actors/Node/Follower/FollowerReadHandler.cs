@@ -25,27 +25,15 @@ internal sealed class FollowerReadHandler(
 
     private bool HasLeader => state.Configuration.Contains(state.Leader.Id);
 
-    /// <summary>Handles read index responses and the retry timer.</summary>
-    /// <returns>False for any other message.</returns>
-    public bool Handle(object message)
+    public void OnReadIndexResponse(ReadIndexResponse response)
     {
-        switch (message)
+        // A read index is that of an entry of the leader's term. No AppendEntries may have compared the logs yet.
+        if (!_reads.IsIdle)
         {
-            case ReadIndexResponse response:
-                // A read index is that of an entry of the leader's term. No AppendEntries may have compared the logs yet.
-                if (!_reads.IsIdle)
-                {
-                    state.CheckAgainstCommitted(response.Index, response.Header.Term, response.Header.From);
-                }
-
-                _reads.OnResponse(response.Sequence, response.Index);
-                return true;
-            case NodeTick.Reads:
-                OnTick();
-                return true;
-            default:
-                return false;
+            state.CheckAgainstCommitted(response.Index, response.Header.Term, response.Header.From);
         }
+
+        _reads.OnResponse(response.Sequence, response.Index);
     }
 
     /// <summary>Handles a read whose consistency level does not require the leader to serve it.</summary>
@@ -189,7 +177,7 @@ internal sealed class FollowerReadHandler(
     /// <summary>
     /// Fails the reads whose deadline has passed. The tick also causes <c>Settle</c> to retry the read index request.
     /// </summary>
-    private void OnTick()
+    public void OnTick()
     {
         var now = state.Now;
         foreach (var read in _reads.TakeWhere(read => read.Deadline <= now))

@@ -36,26 +36,6 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
     /// <summary>The number of forwarded requests without a response.</summary>
     public int Count => _pending.Count;
 
-    /// <summary>Handles the leader's responses and the expiry timer.</summary>
-    /// <returns>False for any other message.</returns>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case ReplyReceived { Request: PendingForward pending } received:
-                OnResponse(pending, received.Response);
-                return true;
-            case NodeTick.Forwarding:
-                OnTick();
-                return true;
-            case NodeTick.ForwardingReset:
-                FailLost();
-                return true;
-            default:
-                return false;
-        }
-    }
-
     /// <summary>
     /// Forwards a request to the leader if <c>raft.apply-on-follower</c> allows it. Returns whether the request was handled.
     /// </summary>
@@ -103,7 +83,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
         Send(pending, leader);
     }
 
-    private void OnResponse(PendingForward pending, object response)
+    public void OnResponse(PendingForward pending, object response)
     {
         // After a resend, a rejection covers only the latest attempt; an earlier one may still be in the log. A client that
         // sent the request only once would take the rejection, even SessionExpired, to mean "not applied".
@@ -170,7 +150,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
         ScheduleEarlyCheck();
     }
 
-    private void OnTick()
+    public void OnTick()
     {
         if (_isStopping)
         {
@@ -258,7 +238,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
         }
     }
 
-    private void FailLost()
+    public void FailLost()
     {
         foreach (var pending in _pending.Values.Where(static pending => pending.MayBeLost).ToArray())
         {

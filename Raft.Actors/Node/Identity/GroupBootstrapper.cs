@@ -126,7 +126,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
         }
     }
 
-    private void OnSurvivorSeen(ServerId survivor)
+    public void OnSurvivorSeen(ServerId survivor)
     {
         if (IsEmpty && !_planned.Contains(survivor))
         {
@@ -162,37 +162,8 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
         OnTick();
     }
 
-    /// <summary>Handles the bootstrap messages of other servers, and the retry timer.</summary>
-    /// <returns>False for any other message.</returns>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case RequestBootstrap request:
-                OnRequestBootstrap(request);
-                return true;
-            case RequestBootstrapVote request:
-                OnRequestBootstrapVote(request);
-                return true;
-            case BootstrapVoteResponse response:
-                OnBootstrapVoteResponse(response);
-                return true;
-            case BootstrapEntryWritten written:
-                OnBootstrapEntryWritten(written);
-                return true;
-            case SurvivorDiscovered discovered:
-                OnSurvivorSeen(discovered.Server);
-                return true;
-            case NodeTick.Bootstrap:
-                OnTick();
-                return true;
-            default:
-                return false;
-        }
-    }
-
     /// <summary>Resends the bootstrap requests that are still outstanding.</summary>
-    private void OnTick()
+    public void OnTick()
     {
         if (!IsEmpty || _planned.IsEmpty)
         {
@@ -242,7 +213,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     }
 
     /// <summary>Handles a bootstrap request that another server has relayed to this server as the coordinator.</summary>
-    private void OnRequestBootstrap(RequestBootstrap request)
+    public void OnRequestBootstrap(RequestBootstrap request)
     {
         if (GetVoteRejection(state.Self, request.Configuration) is null && _planned.IsEmpty)
         {
@@ -298,7 +269,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     /// <summary>
     /// Handles a coordinator's request for a bootstrap vote, which is granted only if this server is empty.
     /// </summary>
-    private void OnRequestBootstrapVote(RequestBootstrapVote request)
+    public void OnRequestBootstrapVote(RequestBootstrapVote request)
     {
         var coordinator = request.Header.From;
         var header = state.HeaderTo(coordinator);
@@ -328,7 +299,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     }
 
     /// <summary>Records a server's response to this coordinator's vote request.</summary>
-    private void OnBootstrapVoteResponse(BootstrapVoteResponse response)
+    public void OnBootstrapVoteResponse(BootstrapVoteResponse response)
     {
         var server = response.Header.From;
         if (!IsEmpty || !_planned.IsVoter(server) || response.Header.Journal.IsNone)
@@ -400,7 +371,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     }
 
     /// <summary>Appends the group's first log entry, which the coordinator has announced, to this server's log.</summary>
-    private void OnBootstrapEntryWritten(BootstrapEntryWritten written)
+    public void OnBootstrapEntryWritten(BootstrapEntryWritten written)
     {
         if (IsEmpty && state.VotedFor == written.Header.From && !written.Configuration.Identity.IsNone
             && written.Configuration.IsVoter(state.Self, state.Identity.Journal))

@@ -25,24 +25,15 @@ internal sealed class Erasure(
     private long _deleteTo;
     private long _staleSnapshotNumber;
 
-    /// <summary>Handles the results of the state machine and the journal.</summary>
-    /// <returns>False for any other message.</returns>
-    public bool Handle(object message)
+    public void OnStateErased(StateErased erased)
     {
-        switch (message)
+        if (erased.Index > _stateErasedTo)
         {
-            case StateErased erased when erased.Index > _stateErasedTo:
-                _stateErasedTo = erased.Index;
-                _pendingSeals++;
+            _stateErasedTo = erased.Index;
+            _pendingSeals++;
 
-                // A leader can apply an entry before its own journal has stored it.
-                state.Journal.WhenDurable(Seal);
-                return true;
-            case SegmentSealed sealedSegment:
-                OnSealed(sealedSegment.LastSequenceNr ?? 0);
-                return true;
-            default:
-                return message is StateErased;
+            // A leader can apply an entry before its own journal has stored it.
+            state.Journal.WhenDurable(Seal);
         }
     }
 
@@ -80,7 +71,7 @@ internal sealed class Erasure(
         }
     }
 
-    private void OnSealed(long lastSequenceNr)
+    public void OnSealed(long lastSequenceNr)
     {
         _pendingSeals--;
         _deleteTo = Math.Max(lastSequenceNr, compaction.DeletedSequenceNr + 1);

@@ -112,24 +112,8 @@ internal sealed class LogCompactor(
         return true;
     }
 
-    /// <summary>Handles the journal's response to a deletion. Returns false for any other message.</summary>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case DeleteMessagesSuccess deleted:
-                OnDeleted(deleted);
-                return true;
-            case DeleteMessagesFailure failed:
-                OnDeleteFailed(failed);
-                return true;
-            default:
-                return false;
-        }
-    }
-
     /// <summary>Handles a successful journal deletion, and starts the next one if needed.</summary>
-    private void OnDeleted(DeleteMessagesSuccess deleted)
+    public void OnDeleted(DeleteMessagesSuccess deleted)
     {
         _isDeleting = false;
         _planner.OnDeleted(deleted.ToSequenceNr);
@@ -137,7 +121,7 @@ internal sealed class LogCompactor(
     }
 
     /// <summary>Handles a failed journal deletion.</summary>
-    private void OnDeleteFailed(DeleteMessagesFailure failed)
+    public void OnDeleteFailed(DeleteMessagesFailure failed)
     {
         _isDeleting = false;
         effects.Logger.Warning(

@@ -119,31 +119,24 @@ internal sealed class SnapshotCoordinator(
         StartTimer();
     }
 
-    /// <summary>Handles the state machine's point-in-time views and the snapshotter's results.</summary>
-    /// <returns>False for any other message.</returns>
-    public bool Handle(object message)
+    /// <summary>Returns where a snapshot comes from, if it is the pending one and still being stored; otherwise null.</summary>
+    public SnapshotOrigin? FindOrigin(StoredSnapshot snapshot) =>
+        Pending is { IsStored: false } pending && pending.Number == snapshot.Number ? pending.Origin : null;
+
+    /// <summary>Continues a snapshot of this server's own state. A checkpoint waits until the state on disk is synced.</summary>
+    public void OnStored(StoredSnapshot snapshot)
     {
-        switch (message)
+        if (Checkpoint.Is(snapshot.Content))
         {
-            case ViewTaken view:
-                OnViewTaken(view);
-                return true;
-            case SnapshotStored { Snapshot: var stored } when IsBeingTaken(stored) && Checkpoint.Is(stored.Content):
-                effects.TellStateMachine(new SyncCheckpoint(stored));
-                return true;
-            case SnapshotStored stored:
-                CompleteIfBeingTaken(stored.Snapshot);
-                return true;
-            case CheckpointReached reached:
-                CompleteIfBeingTaken(reached.Checkpoint);
-                return true;
-            case SnapshotFailed failed:
-                OnFailed(failed.Number, failed.Reason);
-                return true;
-            default:
-                return false;
+            effects.TellStateMachine(new SyncCheckpoint(snapshot));
+        }
+        else
+        {
+            CompleteTaken(snapshot);
         }
     }
+
+    public void CompleteTaken(StoredSnapshot snapshot) => Complete(snapshot, discardsLog: false, whenDurable: OnTaken);
 
     /// <summary>Applies reloaded settings.</summary>
     public void OnSettingsChanged()
@@ -368,7 +361,7 @@ internal sealed class SnapshotCoordinator(
 
     private void BeginTaking()
     {
-        var number = Begin(first: null);
+        var number = Begin(SnapshotOrigin.Taken);
         _startedAt = state.Now;
         _startedAtIndex = machine.LastApplied;
         state.Journal.WhenDurable(() =>
@@ -382,16 +375,17 @@ internal sealed class SnapshotCoordinator(
     }
 
     /// <summary>Starts tracking a new snapshot.</summary>
+    /// <param name="origin">Where the snapshot comes from.</param>
     /// <param name="first">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
     /// <returns>The snapshot's number.</returns>
-    public long Begin(InstallSnapshot? first)
+    public long Begin(SnapshotOrigin origin, InstallSnapshot? first = null)
     {
-        Pending = new PendingSnapshot(retained.AllocateNumber(), first);
+        Pending = new PendingSnapshot(retained.AllocateNumber(), origin, first);
         return Pending.Number;
     }
 
     /// <summary>Sends the state machine's point-in-time view to the snapshotter to be written.</summary>
-    private void OnViewTaken(ViewTaken view)
+    public void OnViewTaken(ViewTaken view)
     {
         if (Pending?.Number != view.Number)
         {
@@ -410,17 +404,6 @@ internal sealed class SnapshotCoordinator(
         var (index, configuration) = state.Configurations.At(view.Index);
         effects.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
         effects.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
-    }
-
-    private bool IsBeingTaken(StoredSnapshot snapshot) =>
-        Pending is { IsReceived: false, IsStored: false } pending && pending.Number == snapshot.Number;
-
-    private void CompleteIfBeingTaken(StoredSnapshot snapshot)
-    {
-        if (IsBeingTaken(snapshot))
-        {
-            Complete(snapshot, discardsLog: false, whenDurable: OnTaken);
-        }
     }
 
     /// <summary>Records a complete snapshot in the journal, which makes it effective.</summary>
@@ -469,7 +452,7 @@ internal sealed class SnapshotCoordinator(
     }
 
     /// <summary>Handles a failure to store the pending snapshot.</summary>
-    private void OnFailed(long number, string reason)
+    public void OnFailed(long number, string reason)
     {
         if (Pending is not { IsStored: false } pending || pending.Number != number)
         {
@@ -528,12 +511,26 @@ internal sealed class SnapshotCoordinator(
     }
 }
 
+/// <summary>Where a snapshot comes from, which decides the component that completes it.</summary>
+internal enum SnapshotOrigin
+{
+    /// <summary>The <see cref="SnapshotCoordinator"/> takes it of this server's state.</summary>
+    Taken,
+
+    /// <summary>The <see cref="SnapshotInstaller"/> receives it from the leader.</summary>
+    Received,
+
+    /// <summary><see cref="StateAdoption"/> writes it for a state on disk that is ahead of the log.</summary>
+    Adopted,
+}
+
 /// <summary>A snapshot that this incarnation of the node is taking or receiving.</summary>
 /// <param name="Number">The snapshot's number.</param>
+/// <param name="Origin">Where it comes from.</param>
 /// <param name="FirstChunk">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
 /// <param name="IsStored">Whether it is fully stored, and its journal event is being written.</param>
-internal sealed record PendingSnapshot(long Number, InstallSnapshot? FirstChunk, bool IsStored = false)
+internal sealed record PendingSnapshot(long Number, SnapshotOrigin Origin, InstallSnapshot? FirstChunk, bool IsStored = false)
 {
     /// <summary>Whether the snapshot is received from a leader.</summary>
-    public bool IsReceived => FirstChunk is not null;
+    public bool IsReceived => Origin == SnapshotOrigin.Received;
 }

@@ -1,11 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
-using Raft.Actors.StateMachine.Replica;
-using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
@@ -26,38 +22,14 @@ namespace Raft.Actors.Node.Snapshotting;
 /// <item>6, keep a log that has the snapshot's last entry: <see cref="AlreadyCovers"/>, usually at the first chunk.</item>
 /// <item>8, reset the state machine: <see cref="OnInstalled"/>.</item>
 /// </list>
+/// What the paper lacks is in <see cref="ReceivedState"/>: the repair of a damaged state, and a state that is on disk.
 /// </remarks>
 internal sealed class SnapshotInstaller(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, StateMachineFaultHandler faults,
-    RetainedSnapshots retained, SnapshotCoordinator snapshots, LocalMembership membership, ObservationPublisher observations)
+    NodeState state, NodeEffects effects, RetainedSnapshots retained, SnapshotCoordinator snapshots, ReceivedState receivedState,
+    ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
     private (InstallSnapshot Chunk, IActorRef Sender, TimeSpan At) _latest;
-
-    // The number of the latest checkpoint for which the state machine was told to fetch the leader's state.
-    private long _fetchNumber;
-
-    /// <summary>Handles a later step of an installation. Returns false if the message is for none.</summary>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case ChunksStored stored:
-                OnChunksStored(stored);
-                return true;
-            case SnapshotStored stored when IsReceiving(stored.Snapshot):
-                OnStored(stored.Snapshot);
-                return true;
-            case StateChunk chunk:
-                OnStateChunk(chunk);
-                return true;
-            case CheckpointReached reached when IsReceiving(reached.Checkpoint):
-                Install(reached.Checkpoint);
-                return true;
-            default:
-                return false;
-        }
-    }
 
     /// <summary>Handles a snapshot chunk from the current leader.</summary>
     public void OnInstallSnapshot(InstallSnapshot install)
@@ -87,9 +59,8 @@ internal sealed class SnapshotInstaller(
             // This server does not know the transfer, for example after a restart. The leader must begin again at offset 0.
             Respond(effects.Sender, install, InstallStatus.Receiving, 0);
         }
-        else if (FindDiskShortage(install.Content) is { } shortage)
+        else if (receivedState.CheckDiskSpace(install.Content) is { } shortage)
         {
-            integrity.OnRepairBlocked(shortage);
             Refuse(install, effects.Sender, shortage);
         }
         else
@@ -101,22 +72,11 @@ internal sealed class SnapshotInstaller(
     private static bool IsSameTransfer(InstallSnapshot first, InstallSnapshot later) =>
         first.Header.From == later.Header.From && first.Header.Term == later.Header.Term && first.Content == later.Content;
 
-    private string? FindDiskShortage(SnapshotDescriptor content)
-    {
-        if (state.Disk is not { BaseBytes: > 0, Space.FreeBytes: var free } || Checkpoint.Is(content))
-        {
-            return null;
-        }
-
-        var margin = RepairSpace.MarginOf(state.Disk.BaseBytes, free);
-        return content.Bytes > free - margin ? RepairSpace.DescribeShortage(content.Bytes + margin, free) : null;
-    }
-
     /// <summary>
     /// Returns whether this server already has, or will reach from its own log, everything that a snapshot covers.
     /// </summary>
     private bool AlreadyCovers(SnapshotDescriptor content) =>
-        machine.CanCatchUpFromLog && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
+        !receivedState.IsNeeded && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
 
     private string? GetRejection(SnapshotDescriptor content)
     {
@@ -145,12 +105,7 @@ internal sealed class SnapshotInstaller(
             return "it is older than the start of the log, which would leave a gap";
         }
 
-        if (content.Index < integrity.Isolation?.Index)
-        {
-            return "it is older than the state that it would repair";
-        }
-
-        return null;
+        return receivedState.GetRejection(content);
     }
 
     /// <summary>Rejects a snapshot, and logs the reason at a limited rate.</summary>
@@ -191,7 +146,7 @@ internal sealed class SnapshotInstaller(
             "{Server} started receiving a snapshot at index {Index} ({Bytes} bytes) from {Leader}",
             state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
         _latest = (install, effects.Sender, state.Now);
-        var number = snapshots.Begin(install);
+        var number = snapshots.Begin(SnapshotOrigin.Received, install);
         observations.PublishSnapshotProgress(
             SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
         var sender = effects.Sender;
@@ -207,7 +162,7 @@ internal sealed class SnapshotInstaller(
     private void Receive(PendingSnapshot receiving, InstallSnapshot install)
     {
         _latest = (install, effects.Sender, state.Now);
-        if (receiving.Number == _fetchNumber)
+        if (receivedState.IsFetching(receiving.Number))
         {
             Respond(effects.Sender, install, InstallStatus.Receiving, install.Content.Bytes);
         }
@@ -225,40 +180,24 @@ internal sealed class SnapshotInstaller(
             return;
         }
 
+        var timeout = state.Settings.Replication.SnapshotIdleTimeout;
         if (first.Header.Term != state.Term)
         {
             snapshots.Abandon("a new term has started");
         }
-        else if (state.Now - _latest.At > state.Settings.Replication.SnapshotIdleTimeout)
+        else if (state.Now - _latest.At > timeout && !receivedState.HasChunkWithin(timeout))
         {
             snapshots.Abandon("the leader stopped sending it");
         }
     }
 
-    /// <summary>Returns whether a snapshot is the one being received.</summary>
-    public bool IsReceiving(StoredSnapshot snapshot) =>
-        snapshots.Pending is { IsReceived: true, IsStored: false } pending && pending.Number == snapshot.Number;
-
-    /// <summary>Lets the state machine load the stored part of the snapshot being received.</summary>
-    private void OnChunksStored(ChunksStored stored)
+    /// <summary>Installs a fully stored snapshot, unless it is a checkpoint, whose state must be fetched first.</summary>
+    public void OnStored(StoredSnapshot snapshot)
     {
-        if (IsReceiving(stored.Snapshot) && machine.Version.Supports(stored.Snapshot))
-        {
-            effects.TellStateMachine(stored);
-        }
-    }
-
-    /// <summary>
-    /// Installs a fully stored snapshot. The snapshot of an on-disk state machine is only a checkpoint without the state, so
-    /// it is installed once the on-disk state has reached the checkpoint's index.
-    /// </summary>
-    private void OnStored(StoredSnapshot snapshot)
-    {
-        integrity.MarkAsCopy();
+        receivedState.MarkAsCopy();
         if (Checkpoint.Is(snapshot.Content))
         {
-            _fetchNumber = snapshot.Number;
-            effects.TellStateMachine(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Chunk.Header.From), _latest.Sender));
+            receivedState.BeginFetch(snapshot, _latest.Chunk.Header.From, _latest.Sender);
         }
         else
         {
@@ -267,23 +206,10 @@ internal sealed class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Handles a chunk of a leader's on-disk state. It is accepted only while that leader's checkpoint is being received.
-    /// </summary>
-    private void OnStateChunk(StateChunk chunk)
-    {
-        if (snapshots.Pending?.FirstChunk?.Header is { } leader
-            && (leader.From, leader.Term) == (chunk.Header.From, chunk.Header.Term))
-        {
-            _latest.At = state.Now;
-            effects.TellStateMachine(chunk);
-        }
-    }
-
-    /// <summary>
     /// Records a stored snapshot in the journal (rule 5). The log is retained if it contains the snapshot's last entry (rule 6),
     /// and discarded otherwise (rule 7).
     /// </summary>
-    private void Install(StoredSnapshot snapshot)
+    public void Install(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;
         var (message, leader, _) = _latest;
@@ -321,15 +247,7 @@ internal sealed class SnapshotInstaller(
 
         observations.PublishSnapshotProgress(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
         state.CommitSnapshot(snapshot);
-        integrity.MarkAsCopy();
-        membership.RecordMembership(snapshot.Content.Configuration);
-        if (machine.StoppedAt is { } fault)
-        {
-            faults.RestartNode($"the leader's snapshot at index {index} is past {fault.Location}");
-            return;
-        }
-
-        machine.Load(snapshot, libraryOnly: false);
+        receivedState.Load(snapshot);
     }
 
     private void Respond(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>

@@ -19,11 +19,8 @@ namespace Raft.Actors.Node.Snapshotting;
 internal sealed class StateAdoption(
     NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
-    // The number of the latest checkpoint that was begun for the state; 0 if there is none.
-    private long _number;
-
     /// <summary>Whether an election must wait, because a leader would replicate the recovery's entry where it is.</summary>
-    public bool IsUnfinished => IsDue || snapshots.Pending?.Number == _number;
+    public bool IsUnfinished => IsDue || snapshots.Pending?.Origin == SnapshotOrigin.Adopted;
 
     private bool IsDue => machine.Opened is { } opened && IsFreshlyRecovered && IsAheadOfLog(opened)
         && machine.StoppedReason is null && state.Settings.Snapshots.IsEnabled;
@@ -46,21 +43,15 @@ internal sealed class StateAdoption(
     {
         var opened = machine.Opened!;
         var (index, before) = state.Configurations.At(Math.Min(opened.Index, RecoveriesAfter(opened)[0].LastLogIndex));
-        _number = snapshots.Begin(first: null);
-        var view = new ViewTaken(_number, opened.Index, opened.Term, [], null, View: null);
+        var number = snapshots.Begin(SnapshotOrigin.Adopted);
+        var view = new ViewTaken(number, opened.Index, opened.Term, [], null, View: null);
         var write = new WriteSnapshot(view, WithVersionOfState(before), index);
         state.Journal.WhenDurable(() => effects.Tell(retained.Snapshotter, write));
     }
 
-    /// <summary>Handles the sync of the state for that checkpoint. Returns false for any other message.</summary>
-    public bool Handle(object message)
+    /// <summary>Handles the sync of the state for that checkpoint.</summary>
+    public void OnCheckpointReached(StoredSnapshot checkpoint)
     {
-        if (message is not CheckpointReached { Checkpoint: var checkpoint } || checkpoint.Number != _number
-            || snapshots.Pending?.Number != _number)
-        {
-            return false;
-        }
-
         if (IsFreshlyRecovered)
         {
             MoveRecoveryBehind(checkpoint);
@@ -69,8 +60,6 @@ internal sealed class StateAdoption(
         {
             snapshots.Abandon("a new term has started");
         }
-
-        return true;
     }
 
     private ImmutableArray<ForcedRecovery> RecoveriesAfter(StateOpened opened) =>

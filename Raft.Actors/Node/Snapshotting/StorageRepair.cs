@@ -47,29 +47,13 @@ internal sealed class StorageRepair(
         }
     }
 
-    /// <summary>Handles the timer and the scrubber's reports.</summary>
-    /// <returns>False for any other message.</returns>
-    public bool Handle(object message)
+    public void OnScrubDue() => effects.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
+
+    public void OnScrubEnded(ScrubEnded ended)
     {
-        switch (message)
-        {
-            case NodeTick.Scrub:
-                effects.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
-                return true;
-            case ScrubEnded ended:
-                effects.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
-                var settings = state.Settings.Integrity;
-                Schedule(ended.Failure is null ? settings.ScrubInterval : settings.FirstScrubDelay(state.Random));
-                return true;
-            case SnapshotUnreadable unreadable:
-                OnSnapshotUnreadable(unreadable);
-                return true;
-            case SegmentDamaged damaged:
-                OnSegmentDamaged(damaged);
-                return true;
-            default:
-                return false;
-        }
+        effects.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
+        var settings = state.Settings.Integrity;
+        Schedule(ended.Failure is null ? settings.ScrubInterval : settings.FirstScrubDelay(state.Random));
     }
 
     /// <summary>
@@ -134,7 +118,7 @@ internal sealed class StorageRepair(
         return effects.Spawn(props.On(DiskWorkers.Dispatcher), "scrubber");
     }
 
-    private void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
+    public void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
     {
         // Only snapshots that are no longer retained are ever deleted, so a retained one that cannot be read is damaged.
         if (retained.All.Contains(unreadable.Snapshot))
@@ -145,7 +129,7 @@ internal sealed class StorageRepair(
         }
     }
 
-    private void OnSegmentDamaged(SegmentDamaged damaged)
+    public void OnSegmentDamaged(SegmentDamaged damaged)
     {
         // The journal removes files only during a deletion, so one is needed even if all events of the segment are deleted.
         _deleteTo = Math.Max(_deleteTo, Math.Max(damaged.LastSequenceNr, compaction.DeletedSequenceNr + 1));

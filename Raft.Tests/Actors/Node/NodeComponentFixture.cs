@@ -141,7 +141,7 @@ internal sealed class NodeComponentFixture
     {
         ApplyUpTo(index);
         Snapshots.TakeIfPossible();
-        Snapshots.Handle(new SnapshotStored(Snapshot(Retained.HighestNumber, index)));
+        Snapshots.OnStored(Snapshot(Retained.HighestNumber, index));
         FlushJournal();
         return Retained.Newest!;
     }

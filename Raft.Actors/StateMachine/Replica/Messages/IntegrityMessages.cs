@@ -1,5 +1,8 @@
 namespace Raft.Actors.StateMachine.Replica.Messages;
 
+/// <summary>A report of the state machine's actor that only changes what the node knows about its replica's integrity.</summary>
+internal interface IIntegrityReport;
+
 /// <summary>From the state machine's actor to the node: the state machine was created.</summary>
 internal sealed record StateMachineCreated(
     ServerBuild Build, IOperatorRule? OperatorRule = null, ITypedSource? CommandFilter = null, bool HasTransactions = false)
@@ -23,24 +26,24 @@ internal sealed record ProbeHashing
 }
 
 /// <summary>The response to <see cref="ProbeHashing"/>; null if the state could not be probed this time.</summary>
-internal sealed record HashingProbed(bool? IsHashable);
+internal sealed record HashingProbed(bool? IsHashable) : IIntegrityReport;
 
 /// <summary>To the node: the state machine has reached the entry that starts a consistency check.</summary>
 /// <param name="Index">The index of the entry.</param>
 /// <param name="Source">The server that the operator chose to trust; none in an automatic check.</param>
-internal sealed record HashStarted(long Index, ServerId Source);
+internal sealed record HashStarted(long Index, ServerId Source) : IIntegrityReport;
 
 /// <summary>To the node: the state machine has finished hashing its state for a consistency check.</summary>
 /// <param name="Index">The index of the entry that started the check.</param>
 /// <param name="Hash">The hash; null if the state has no canonical snapshot, or if reading it failed.</param>
 /// <param name="IsHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
-internal sealed record HashComputed(long Index, StateHash? Hash, bool? IsHashable);
+internal sealed record HashComputed(long Index, StateHash? Hash, bool? IsHashable) : IIntegrityReport;
 
 /// <summary>
 /// Reports whether the state is a copy of another replica's. The node sends it to the state machine's actor, which stores the
 /// flag and sends it back after a restart.
 /// </summary>
-internal sealed record CopyMarked(bool IsCopy);
+internal sealed record CopyMarked(bool IsCopy) : IIntegrityReport;
 
 /// <summary>
 /// From the node to the state machine's actor: clear the stored flag that says the state was outvoted in a consistency check,
@@ -67,19 +70,19 @@ internal enum BackgroundCheck
 /// <summary>To the node: a background check has ended. Damage that it has found is reported separately.</summary>
 /// <param name="Check">The check.</param>
 /// <param name="Failure">Why it could not read all data; null if it could, or if it has found damage.</param>
-internal sealed record BackgroundCheckEnded(BackgroundCheck Check, string? Failure);
+internal sealed record BackgroundCheckEnded(BackgroundCheck Check, string? Failure) : IIntegrityReport;
 
 /// <summary>To the node: hashing for the consistency check at this index was cancelled.</summary>
-internal sealed record HashCancelled(long Index);
+internal sealed record HashCancelled(long Index) : IIntegrityReport;
 
 /// <summary>To the node: the state machine has reached the entry with the result of a consistency check.</summary>
-internal sealed record CheckConcluded(ConsistencyCheck Check);
+internal sealed record CheckConcluded(ConsistencyCheck Check) : IIntegrityReport;
 
 /// <summary>
 /// To the node: a read found damage in the state. The state machine continues to apply commands, and verifies the data that
 /// it reads.
 /// </summary>
-internal sealed record StateDamaged(string Reason);
+internal sealed record StateDamaged(string Reason) : IIntegrityReport;
 
 /// <summary>
 /// From the node to the state machine's actor: take the damaged state out of service, now that another server is the leader.
@@ -123,7 +126,7 @@ internal sealed record IntegrityChanged(IntegrityHistory History, string? Isolat
 internal sealed record WitnessRequested(ReadWitness Request, IActorRef Client);
 
 /// <summary>To the node: a restored state or a forced recovery has changed the unresolved check, which may be none.</summary>
-internal sealed record DisputeChanged(ConsistencyCheck? Check, ulong ConfirmedBuild);
+internal sealed record DisputeChanged(ConsistencyCheck? Check, ulong ConfirmedBuild) : IIntegrityReport;
 
 /// <summary>To the node: the disk has no room for the leader's state.</summary>
-internal sealed record RepairBlocked(string Reason);
+internal sealed record RepairBlocked(string Reason) : IIntegrityReport;

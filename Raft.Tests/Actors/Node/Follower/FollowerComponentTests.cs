@@ -65,7 +65,7 @@ public sealed class FollowerComponentTests
         Assert.Throws<SafetyBrokenException>(
             () => _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 3, 2, Entries(4, 7), 4)));
         _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
-        Assert.Throws<SafetyBrokenException>(() => _readHandler.Handle(new ReadIndexResponse(Leader, 100, 4)));
+        Assert.Throws<SafetyBrokenException>(() => _readHandler.OnReadIndexResponse(new ReadIndexResponse(Leader, 100, 4)));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class FollowerComponentTests
         _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
         _readHandler.ProcessWaiting();
         _readHandler.ProcessWaiting();
-        _readHandler.Handle(new ReadIndexResponse(Leader, Effects.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
+        _readHandler.OnReadIndexResponse(new ReadIndexResponse(Leader, Effects.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
         _fixture.ApplyUpTo(2);
         _readHandler.ProcessWaiting();
         Assert.Empty(Effects.Take<RunQueries>());

@@ -14,7 +14,7 @@ public sealed class StorageRepairTests
     public StorageRepairTests()
     {
         _repair = CreateRepair(_fixture);
-        _repair.Handle(NodeTick.Scrub);
+        _repair.OnScrubDue();
     }
 
     [Theory]
@@ -36,7 +36,7 @@ public sealed class StorageRepairTests
         _fixture.TakeSnapshotAt(4);
         _fixture.TakeSnapshotAt(5);
 
-        _repair.Handle(new SnapshotUnreadable(deleted, "missing"));
+        _repair.OnSnapshotUnreadable(new SnapshotUnreadable(deleted, "missing"));
 
         Assert.Equal((null, 0), (_repair.Damage, _repair.Findings));
     }
@@ -47,8 +47,8 @@ public sealed class StorageRepairTests
         var damaged = _fixture.TakeSnapshotAt(3);
         _fixture.ApplyUpTo(5);
         _fixture.Snapshots.TakeIfPossible();
-        _fixture.Snapshots.Handle(new SnapshotStored(NodeComponentFixture.Snapshot(_fixture.Retained.HighestNumber, 5)));
-        _repair.Handle(new SnapshotUnreadable(damaged, "checksum"));
+        _fixture.Snapshots.OnStored(NodeComponentFixture.Snapshot(_fixture.Retained.HighestNumber, 5));
+        _repair.OnSnapshotUnreadable(new SnapshotUnreadable(damaged, "checksum"));
         _repair.RepairIfDue();
         _fixture.FlushJournal();
 
@@ -67,7 +67,7 @@ public sealed class StorageRepairTests
     {
         _fixture.ApplyUpTo(5);
         _fixture.AppendUpTo(7);
-        _repair.Handle(new SegmentDamaged("segment", LastSequenceNr: 2, "checksum"));
+        _repair.OnSegmentDamaged(new SegmentDamaged("segment", LastSequenceNr: 2, "checksum"));
         _repair.RepairIfDue();
         CompleteSnapshot();
         Assert.Equal((0, null), (_fixture.Effects.DeletedTo, _fixture.Snapshots.Pending));
@@ -78,7 +78,7 @@ public sealed class StorageRepairTests
         Assert.InRange(_fixture.Effects.DeletedTo, 2, long.MaxValue);
         Assert.NotNull(_repair.Damage);
 
-        _fixture.Compactor.Handle(new DeleteMessagesSuccess(_fixture.Effects.DeletedTo));
+        _fixture.Compactor.OnDeleted(new DeleteMessagesSuccess(_fixture.Effects.DeletedTo));
         _repair.RepairIfDue();
         Assert.Null(_repair.Damage);
     }
@@ -89,7 +89,7 @@ public sealed class StorageRepairTests
     {
         _fixture.ApplyUpTo(5);
         _fixture.AppendUpTo(7);
-        _repair.Handle(new SegmentDamaged("segment", LastSequenceNr: 2, "checksum"));
+        _repair.OnSegmentDamaged(new SegmentDamaged("segment", LastSequenceNr: 2, "checksum"));
 
         _repair.RepairIfDue();
         CompleteSnapshot();
@@ -102,15 +102,15 @@ public sealed class StorageRepairTests
     {
         _fixture.ApplyUpTo(5);
         var damaged = new SegmentDamaged("segment", LastSequenceNr: 2, "checksum");
-        _repair.Handle(damaged);
+        _repair.OnSegmentDamaged(damaged);
         _repair.RepairIfDue();
         CompleteSnapshot();
 
-        _fixture.Compactor.Handle(new DeleteMessagesFailure(new IOException("read-only"), _fixture.Effects.DeletedTo));
+        _fixture.Compactor.OnDeleteFailed(new DeleteMessagesFailure(new IOException("read-only"), _fixture.Effects.DeletedTo));
         _repair.RepairIfDue();
         Assert.False(_fixture.Compactor.IsDeleting);
 
-        _repair.Handle(damaged);
+        _repair.OnSegmentDamaged(damaged);
         _repair.RepairIfDue();
         CompleteSnapshot();
         Assert.Equal((true, 1), (_fixture.Compactor.IsDeleting, _repair.Findings));
@@ -123,7 +123,7 @@ public sealed class StorageRepairTests
     {
         _fixture.FlushJournal();
         var snapshot = NodeComponentFixture.Snapshot(_fixture.Snapshots.Pending!.Number, _fixture.Machine.LastApplied);
-        _fixture.Snapshots.Handle(new SnapshotStored(snapshot));
+        _fixture.Snapshots.OnStored(snapshot);
         _fixture.FlushJournal();
         _repair.RepairIfDue();
     }

@@ -69,10 +69,10 @@ public sealed class NodeStateTests
         empty.State.Identity.InitializeJournal(static () => 5);
         empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters));
         empty.FlushJournal();
-        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server2), null));
+        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server2), null));
         Assert.Matches("^n3 has not responded", empty.Health.NotServingReason);
 
-        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server3), null));
+        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server3), null));
         empty.Bootstrapper.CompleteIfBootstrapped();
         Assert.Empty(empty.Effects.Take<ConfigurationChanged>());
         Assert.True(empty.FlushJournal() is [JournalIdentified { Group.IsNone: false }, EntriesAppended]);
@@ -91,8 +91,8 @@ public sealed class NodeStateTests
         empty.State.Identity.InitializeJournal(static () => 5);
         empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters));
         empty.FlushJournal();
-        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server2), null) { IsLogArchived = second });
-        empty.Bootstrapper.Handle(new BootstrapVoteResponse(empty.HeaderFrom(Server3), null) { IsLogArchived = third });
+        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server2), null) { IsLogArchived = second });
+        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server3), null) { IsLogArchived = third });
         Assert.Equal(3, empty.State.Configuration.Servers.Length);
         Assert.Equal(first || second || third, empty.State.Configuration.IsAwaitingRestore);
     }

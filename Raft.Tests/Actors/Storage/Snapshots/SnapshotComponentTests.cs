@@ -18,9 +18,11 @@ public sealed class SnapshotComponentTests
 
     public SnapshotComponentTests()
     {
+        var received = new ReceivedState(
+            State, Effects, _fixture.Machine, _fixture.Integrity, _fixture.CreateFaultHandler(), _fixture.Snapshots,
+            new LocalMembership(State, Effects));
         _installer = new SnapshotInstaller(
-            State, Effects, _fixture.Machine, _fixture.Integrity, _fixture.CreateFaultHandler(), _fixture.Retained,
-            _fixture.Snapshots, new LocalMembership(State, Effects), _fixture.Observations);
+            State, Effects, _fixture.Retained, _fixture.Snapshots, received, _fixture.Observations);
         _cleaner = new SnapshotCleaner(State, Effects, _fixture.Retained, _fixture.Snapshots);
     }
 
@@ -35,7 +37,7 @@ public sealed class SnapshotComponentTests
         _fixture.Snapshots.OnTakeSnapshot();
         Assert.Empty(Effects.Take<TakeView>());
         _fixture.FlushJournal();
-        _fixture.Snapshots.Handle(new SnapshotStored(NodeComponentFixture.Snapshot(Effects.TakeSingle<TakeView>().Number, 5)));
+        _fixture.Snapshots.OnStored(NodeComponentFixture.Snapshot(Effects.TakeSingle<TakeView>().Number, 5));
         Assert.Null(_fixture.Retained.Newest);
         _fixture.FlushJournal();
         Assert.Equal((5, 5), (Effects.TakeSingle<SnapshotTaken>().Index, _fixture.Retained.NewestIndex));
@@ -44,7 +46,7 @@ public sealed class SnapshotComponentTests
     [Fact]
     public void Installed_snapshot_replaces_the_log_and_is_acknowledged_after_the_flush()
     {
-        _installer.Handle(new SnapshotStored(BeginReceiving()));
+        _installer.OnStored(BeginReceiving());
         Assert.Equal((9, 0, 0), (State.Log.BaseIndex, State.CommitIndex, Effects.Take<InstallSnapshotResponse>().Length));
         _fixture.FlushJournal();
         Assert.Equal((InstallStatus.Installed, 9), (Effects.TakeSingle<InstallSnapshotResponse>().Status, State.CommitIndex));
@@ -56,7 +58,7 @@ public sealed class SnapshotComponentTests
     {
         _fixture.AppendUpTo(9);
         _fixture.Machine.MarkStateMissing();
-        _installer.Handle(new SnapshotStored(BeginReceiving()));
+        _installer.OnStored(BeginReceiving());
         Assert.Equal((0, 0), (State.CommitIndex, State.Log.BaseIndex));
         Assert.Throws<SafetyBrokenException>(() => State.Truncate(9));
     }
@@ -68,7 +70,7 @@ public sealed class SnapshotComponentTests
         Assert.Equal([1], RunCleanup()!);
         State.SetTermAndVote(3, default);
         _installer.AbandonIfStale();
-        Assert.False(_installer.IsReceiving(snapshot));
+        Assert.Null(_fixture.Snapshots.FindOrigin(snapshot));
         Assert.Empty(RunCleanup()!);
     }
 
@@ -116,7 +118,7 @@ public sealed class SnapshotComponentTests
         var snapshot = NodeComponentFixture.Snapshot(1, 9);
         _installer.OnInstallSnapshot(new InstallSnapshot(_fixture.HeaderFrom(Server2), 1, snapshot.Content, 0, new byte[10]));
         _fixture.FlushJournal();
-        Assert.True(_installer.IsReceiving(snapshot));
+        Assert.Equal(SnapshotOrigin.Received, _fixture.Snapshots.FindOrigin(snapshot));
         return snapshot;
     }
 
