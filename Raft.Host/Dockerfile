@@ -7,6 +7,9 @@ COPY Directory.Build.props Directory.Build.targets Directory.Packages.props Bann
 COPY Raft.Actors/Raft.Actors.csproj Raft.Actors/
 COPY src/Raft.AspNetCore/Raft.AspNetCore.csproj src/Raft.AspNetCore/
 COPY src/Raft.Hosting/Raft.Hosting.csproj src/Raft.Hosting/
+COPY src/Raft.Backups/Raft.Backups.csproj src/Raft.Backups/
+COPY src/Raft.Collections/Raft.Collections.csproj src/Raft.Collections/
+COPY src/Raft.Locks/Raft.Locks.csproj src/Raft.Locks/
 COPY src/Raft.Tables/Raft.Tables.csproj src/Raft.Tables/
 COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
 COPY src/Raft.Commands/Raft.Commands.csproj src/Raft.Commands/
@@ -23,6 +26,9 @@ COPY hocon/ hocon/
 COPY Raft.Actors/ Raft.Actors/
 COPY src/Raft.AspNetCore/ src/Raft.AspNetCore/
 COPY src/Raft.Hosting/ src/Raft.Hosting/
+COPY src/Raft.Backups/ src/Raft.Backups/
+COPY src/Raft.Collections/ src/Raft.Collections/
+COPY src/Raft.Locks/ src/Raft.Locks/
 COPY src/Raft.Tables/ src/Raft.Tables/
 COPY src/Raft.Cluster/ src/Raft.Cluster/
 COPY src/Raft.Commands/ src/Raft.Commands/

@@ -1,9 +1,9 @@
-using Raft.Actors.Servers.Health;
 using Raft.Collections;
 using Raft.Host.Http;
 using Raft.Host.Settings;
 using Raft.Host.Telemetry;
 using Raft.Hosting;
+using Raft.Hosting.Health;
 using Raft.Locks;
 
 namespace Raft.Host.Commands;

@@ -6,10 +6,10 @@ using Akka.Remote;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
-using Raft.Collections.Hosting;
 using Raft.Commands.Settings;
 using Raft.Host.Security;
 using Raft.Hosting;
+using Raft.Hosting.Dictionaries;
 using Raft.Settings;
 
 namespace Raft.Host.Settings;

@@ -9,7 +9,7 @@ public sealed class LayerTests
     internal static readonly string[] Libraries =
     [
         "Raft.Actors", "Raft.Tables", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion",
-        "Raft.Persistence", "Raft.Sql", "Raft.TestKit", "Raft.S3", "Raft.Azure",
+        "Raft.Persistence", "Raft.Sql", "Raft.TestKit", "Raft.S3", "Raft.Azure", "Raft.Backups", "Raft.Collections", "Raft.Locks",
     ];
 
     private static readonly string[] PublicNamespaces =
@@ -23,7 +23,7 @@ public sealed class LayerTests
     [Theory]
     [InlineData(
         "Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
-    [InlineData("Raft.Hosting", "Configuration Logging Collections Locks Entities Backups (root)")]
+    [InlineData("Raft.Hosting", "Configuration Logging Health Dictionaries Entities (root)")]
     public void Layer_depends_only_on_the_layers_before_it(string project, string order)
     {
         var layers = order.Split(' ').ToList();
@@ -39,6 +39,9 @@ public sealed class LayerTests
     [Theory]
     [InlineData("Raft.Actors", "")]
     [InlineData("Raft.Tables", "Cronos Raft.Actors")]
+    [InlineData("Raft.Backups", "Raft.Actors Raft.Tables")]
+    [InlineData("Raft.Collections", "Raft.Actors")]
+    [InlineData("Raft.Locks", "Raft.Actors")]
     public void Package_references_only_the_packages_below_it(string package, string expected)
     {
         var referenced = Assembly.Load(package).GetReferencedAssemblies()
@@ -76,13 +79,12 @@ public sealed class LayerTests
     [MemberData(nameof(Projects))]
     public void Namespace_is_public_or_matches_the_folder(string project)
     {
-        var root = project == "Raft.Hosting" ? "Raft" : project;
         var files = SourceFiles.Of(project);
 
         var mismatches = files
             .Where(file => SourceFiles.NamespaceOf(file.Lines) is { } name
                 && !PublicNamespaces.Contains(name)
-                && name != string.Join('.', [root, .. file.Path.Split('/')[..^1]]))
+                && name != string.Join('.', [project, .. file.Path.Split('/')[..^1]]))
             .Select(static file => file.Path);
 
         Assert.NotEmpty(files);

@@ -7,7 +7,7 @@ using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Commands;
 using Raft.Hosting;
-using Raft.Tests.Hosting.Backups.Stores;
+using Raft.Tests.Backups.Stores;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
-using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Backups;
+using Raft.Commands.Offline;
 using Raft.Settings;
-using Raft.Tests.Hosting.Backups;
+using Raft.Tests.Backups;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Fuzz;

@@ -1,8 +1,8 @@
-using Raft.Actors.Servers.Health;
 using Raft.Actors.Storage.Files;
 using Raft.Backups;
+using Raft.Hosting.Health;
+using Raft.Tests.Backups.Archiving;
 using Raft.Tests.Documentation;
-using Raft.Tests.Hosting.Backups.Archiving;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting;

@@ -49,9 +49,9 @@ public sealed class ChildProcess : IDisposable
             return Processes.Applications.PlainApplication.RunAsync(plain).GetAwaiter().GetResult();
         }
 
-        if (arguments is [Hosting.Backups.StateOnDiskBackupTests.Command, "--config", var visits])
+        if (arguments is [Backups.StateOnDiskBackupTests.Command, "--config", var visits])
         {
-            return Hosting.Backups.StateOnDiskBackupTests.RunApplication(visits);
+            return Backups.StateOnDiskBackupTests.RunApplication(visits);
         }
 
         if (arguments is ["bank", "--config", var branch])
@@ -70,9 +70,9 @@ public sealed class ChildProcess : IDisposable
             return 0;
         }
 
-        if (arguments is [Hosting.Backups.DisasterDrillTests.Command, ..])
+        if (arguments is [Backups.DisasterDrillTests.Command, ..])
         {
-            return Hosting.Backups.DisasterDrillTests.RunServer();
+            return Backups.DisasterDrillTests.RunServer();
         }
 
         if (arguments is [Processes.ClusterPowerLossTests.Command, ..])

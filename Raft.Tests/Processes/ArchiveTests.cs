@@ -5,7 +5,7 @@ using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Commands;
-using Raft.Tests.Hosting.Backups.Stores;
+using Raft.Tests.Backups.Stores;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

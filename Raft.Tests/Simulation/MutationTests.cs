@@ -15,7 +15,7 @@ public sealed class MutationTests
         var inapplicable = Mutation.All.Where(static mutation => Occurrences(mutation) != 1)
             .Select(static mutation => $"{mutation.Name} in {mutation.File}");
 
-        Assert.Empty(inapplicable);
+        Assert.True(!inapplicable.Any(), string.Join('\n', inapplicable));
         Assert.Equal(Mutation.All.Count, Mutation.All.Select(static mutation => mutation.Name).Distinct().Count());
     }
 

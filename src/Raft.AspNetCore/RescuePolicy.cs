@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Routing.Matching;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 
 namespace Raft.AspNetCore;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using System.Reflection;
-using Raft.Actors.Servers.Maintenance;
+using Raft.Commands.Offline;
 
 namespace Raft.Commands;
 

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Backups;
-using Raft.Entities;
+using Raft.Hosting.Entities;
 using Raft.Persistence.Inspection;
 
 namespace Raft.Commands;

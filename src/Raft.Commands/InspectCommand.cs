@@ -3,7 +3,7 @@ using System.Globalization;
 using Akka.Configuration;
 using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Servers.Maintenance;
+using Raft.Commands.Offline;
 using Raft.Tables.Inspection;
 
 namespace Raft.Commands;

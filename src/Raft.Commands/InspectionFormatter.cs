@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Raft.Actors.Protocol;
-using Raft.Actors.Servers.Maintenance;
+using Raft.Commands.Offline;
 using Raft.Messages;
 
 namespace Raft.Commands;

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Raft.Actors.Servers.Maintenance;
+using Raft.Commands.Offline;
 using Raft.Commands.Settings;
 using Raft.Messages;
 using Raft.Settings;

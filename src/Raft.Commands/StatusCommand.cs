@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage;
+using Raft.Commands.Offline;
 using Raft.Commands.Settings;
 using Raft.Settings;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Hosting;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Collections.Hosting;
+using Raft.Hosting.Dictionaries;
 using Raft.Settings;
 
 namespace Raft.Hosting;

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.Settings;
 
 namespace Raft.Hosting;

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Collections;
 using Raft.Collections.Client;
-using Raft.Collections.Hosting;
+using Raft.Hosting.Dictionaries;
 using Raft.Locks;
 using Raft.Settings;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Actors.Servers.Health;
 using Raft.Actors.Transport.Peers;
+using Raft.Hosting.Health;
 
 namespace Raft.Hosting;
 

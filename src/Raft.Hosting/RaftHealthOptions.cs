@@ -1,4 +1,4 @@
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 
 namespace Raft.Hosting;
 

@@ -5,10 +5,10 @@ using Akka.Hosting.Logging;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Servers;
-using Raft.Actors.Servers.Health;
 using Raft.Backups;
 using Raft.Backups.Stores;
 using Raft.Collections;
+using Raft.Hosting.Health;
 using Raft.Locks;
 
 namespace Raft.Hosting;

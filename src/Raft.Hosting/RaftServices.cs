@@ -9,7 +9,7 @@ using OpenTelemetry.Trace;
 using Raft.Actors.Transport.Tls;
 using Raft.Collections;
 using Raft.Collections.Client;
-using Raft.Collections.Hosting;
+using Raft.Hosting.Dictionaries;
 
 namespace Raft.Hosting;
 

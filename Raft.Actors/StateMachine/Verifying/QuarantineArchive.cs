@@ -28,7 +28,7 @@ internal sealed record QuarantineArchive(
             yield return records.Take();
         }
 
-        // This is a BackupManifest. That type belongs to Raft.Hosting, which depends on this package.
+        // This is a BackupManifest. That type belongs to Raft.Backups, which depends on this package.
         var part = new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, LogTime, IsStale = true };
         var group = new { Name = Group, Kind = "Snapshot", Identity = Identity.ToString(), StateMachine, Part = part };
         var manifest = new { Id = id, StartedAt = Time, CompletedAt = Time, Groups = new[] { group } };

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Hosting;
-using Raft.Tests.Hosting.Backups.Archiving;
+using Raft.Tests.Backups.Archiving;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;

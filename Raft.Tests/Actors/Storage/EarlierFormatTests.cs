@@ -1,4 +1,4 @@
-using Raft.Actors.Servers.Maintenance;
+using Raft.Commands.Offline;
 using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;

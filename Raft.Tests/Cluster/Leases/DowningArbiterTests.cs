@@ -2,8 +2,8 @@ using Akka.Event;
 using Raft.Cluster.Leases;
 using Raft.Locks;
 using Raft.Locks.Messages;
-using Raft.Tests.Hosting.Locks;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Locks;
 using MemberStatus = Akka.Cluster.MemberStatus;
 
 namespace Raft.Tests.Cluster.Leases;

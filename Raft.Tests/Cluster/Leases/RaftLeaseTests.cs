@@ -2,8 +2,8 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Raft.Cluster.Leases;
 using Raft.Locks;
-using Raft.Tests.Hosting.Locks;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Locks;
 
 namespace Raft.Tests.Cluster.Leases;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Npgsql;
-using Raft.Actors.Servers.Maintenance;
+using Raft.Commands.Offline;
 using Raft.Settings;
 using Raft.Sql.Postgres;
 using Raft.Tests.Actors.Storage;

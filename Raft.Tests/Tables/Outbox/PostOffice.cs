@@ -1,5 +1,5 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.Settings;
 using Raft.Tables;
 using Raft.Tables.Formats;

@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Servers.Health;
 using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Hosting.Health;
 using Raft.Tables;
 using Raft.Tables.Rows;
 using Raft.TestKit.Servers;

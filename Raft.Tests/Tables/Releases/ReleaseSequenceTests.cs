@@ -1,6 +1,6 @@
 using System.Globalization;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.TestKit.Servers;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Tables.Transactions;

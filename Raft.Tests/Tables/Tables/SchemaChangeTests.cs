@@ -1,4 +1,4 @@
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.Tables.Releases;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;

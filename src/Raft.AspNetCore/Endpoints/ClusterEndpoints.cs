@@ -1,7 +1,7 @@
 using Raft.Actors.Servers;
-using Raft.Actors.Servers.Health;
 using Raft.Actors.Transport.Tls;
 using Raft.AspNetCore.Requests;
+using Raft.Hosting.Health;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Servers.Health;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Requests;
+using Raft.Hosting.Health;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Entities;
+using Raft.Hosting.Entities;
 using Raft.Tables.Formats;
 
 namespace Raft.AspNetCore.Endpoints;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Raft.AspNetCore.Requests;
-using Raft.Entities;
+using Raft.Hosting.Entities;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;

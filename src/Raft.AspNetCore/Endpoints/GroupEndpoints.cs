@@ -1,7 +1,7 @@
 using Akka.Actor;
-using Raft.Actors.Servers.Health;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Hosting.Health;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;

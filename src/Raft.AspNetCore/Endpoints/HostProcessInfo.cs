@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;

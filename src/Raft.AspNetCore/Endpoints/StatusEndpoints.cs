@@ -1,8 +1,8 @@
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Servers.Health;
 using Raft.Actors.Transport.Tls;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Hosting.Health;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;

@@ -1,4 +1,4 @@
-namespace Raft.Entities;
+namespace Raft.Hosting.Entities;
 
 /// <summary>
 /// Shows operators the entities of Raft.Persistence, on which the endpoints do not depend. It deserializes no payload. Each call

@@ -1,4 +1,4 @@
-using Raft.Entities;
+using Raft.Hosting.Entities;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 using Raft.Persistence.Transfer;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Raft.Entities;
+using Raft.Hosting.Entities;
 using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Inspection;

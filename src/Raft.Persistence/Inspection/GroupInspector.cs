@@ -1,4 +1,4 @@
-using Raft.Entities;
+using Raft.Hosting.Entities;
 using Raft.Messages;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;

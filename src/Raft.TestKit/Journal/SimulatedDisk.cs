@@ -1,7 +1,6 @@
 using Akka.Persistence;
 using Akka.Serialization;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Servers.Maintenance;
 using Raft.Actors.Storage.Files;
 using Raft.TestKit.World;
 
@@ -163,21 +162,9 @@ internal sealed class SimulatedDisk
             ReplayCount = _replays,
         });
 
-    /// <summary>Reads the journal of a stopped server, as the offline commands do.</summary>
-    public JournalReport Audit()
-    {
-        var audit = new JournalAudit();
-        foreach (var row in _rows.Values)
-        {
-            audit.Add(new JournalRow(row.SequenceNr, RaftMessageSerializer.FixedIdentifier, row.Manifest, row.Bytes));
-        }
-
-        return audit.Report();
-    }
-
-    /// <summary>Forces a new configuration on a stopped server.</summary>
-    public void Recover(RecoveryPlan plan, TimeSpan clockOffset) =>
-        Preload(plan.Events((SimulatedScheduler.Epoch + _world.Elapsed + clockOffset).ToUnixTimeMilliseconds()));
+    /// <summary>Returns the stored rows, as the journal of a stopped server has them.</summary>
+    public IEnumerable<JournalRow> ReadRows() => _rows.Values.Select(
+        static row => new JournalRow(row.SequenceNr, RaftMessageSerializer.FixedIdentifier, row.Manifest, row.Bytes));
 
     /// <summary>Copies the journal and its snapshots to an empty disk, as a snapshot of the volume does.</summary>
     public void CopyTo(SimulatedDisk target)

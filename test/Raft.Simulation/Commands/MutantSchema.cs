@@ -51,7 +51,7 @@ internal static class MutantSchema
 
         // The quoted text may include some of the member's signature, to be unique.
         var prefix = mutation.Original.AsSpan().CommonPrefixLength(mutation.Replacement);
-        var suffix = mutation.Original[prefix..].Reverse().Zip(mutation.Replacement[prefix..].Reverse())
+        var suffix = Enumerable.Zip(mutation.Original[prefix..].Reverse(), mutation.Replacement[prefix..].Reverse())
             .TakeWhile(static pair => pair.First == pair.Second).Count();
         var changed = new TextSpan(before.Length + prefix, mutation.Original.Length - prefix - suffix);
         var body = root.DescendantNodes().FirstOrDefault(node => IsBody(node) && node.Span.Contains(changed))

@@ -59,5 +59,5 @@ internal sealed partial record Mutation
     ];
 
     private static Mutation ForArchive(string name, string file, string original, string replacement, string needs = "") =>
-        ForHosting($"archive: {name}", file, original, replacement) with { Needs = $"archive,{needs}" };
+        ForPackage($"archive: {name}", file, original, replacement) with { Needs = $"archive,{needs}" };
 }

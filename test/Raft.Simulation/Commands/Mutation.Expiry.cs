@@ -23,5 +23,5 @@ internal sealed partial record Mutation
     ];
 
     private static Mutation ForExpiry(string name, string file, string original, string replacement) =>
-        ForHosting($"expiry: {name}", $"Collections/StateMachine/{file}", original, replacement) with { Needs = "dictionary" };
+        ForPackage($"expiry: {name}", $"Collections/StateMachine/{file}", original, replacement) with { Needs = "dictionary" };
 }

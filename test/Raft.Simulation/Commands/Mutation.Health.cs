@@ -39,5 +39,5 @@ internal sealed partial record Mutation
     ];
 
     private static Mutation ForVerdict(string input, string original, string replacement) =>
-        ForProduct($"verdict input: ignores {input}", "Servers/Health/GroupHealth.cs", original, replacement);
+        ForPackage($"verdict input: ignores {input}", "Hosting/Health/GroupHealth.cs", original, replacement);
 }

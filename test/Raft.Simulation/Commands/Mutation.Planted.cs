@@ -52,7 +52,7 @@ internal sealed partial record Mutation
             with { Needs = "dictionary" },
         ForTyped("planted: restore lifts an operator's pause", "Typed/Rows/EffectControl.cs",
             "Paused | backup.Paused", "backup.Paused", "backup,restore"),
-        ForProduct("planted: health verdict looks only at the weakest group", "Servers/Health/ClusterHealth.cs",
+        ForPackage("planted: health verdict looks only at the weakest group", "Hosting/Health/ClusterHealth.cs",
             "if (Troubled is not null)", "if (Weakest.Problem is not null)"),
     ];
 }

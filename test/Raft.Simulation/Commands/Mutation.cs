@@ -430,7 +430,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("integrity: state damage is blamed on the command", "StateMachine/StateMachineActor.cs",
             "fault.Cause is StateDamagedException damage", "fault.Index < 0 && fault.Cause is StateDamagedException damage")
             with { Needs = "durable,damage" },
-        ForHosting("recovery: a backup ignores the replicas' verdict", "Backups/StateExport.cs",
+        ForPackage("recovery: a backup ignores the replicas' verdict", "Backups/StateExport.cs",
             "confirmation.Judge(confirmation.HashOf(exporter))", "CopyVerdict.Confirmed")
             with { Needs = "ledger,backup,divergence" },
         ForProduct("recovery: the no-majority alarm clears itself", "StateMachine/Verifying/CheckRules.cs",
@@ -450,7 +450,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("recovery: a new group's revisions start at 1", "StateMachine/Applying/EntryApplier.cs",
             "entry.Timestamp > 0", "entry.Timestamp < 0")
             with { Needs = "typed,new group" },
-        ForHosting(
+        ForPackage(
             "recovery: lock owners outlive a rewind", "Locks/StateMachine/Coordinator.cs", "State = State.RevokeOwners();", "")
             with { Needs = "locks,recover" },
         ForProduct("recovery: a projection resumes from a lost offset", "Rules/QueryRules.cs",
@@ -469,7 +469,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "return GetDiskRejection(proposal);", "return GetDiskRejection(proposal) as InvalidRequest;"),
         new("follower does not report its low disk", "Node/Follower/HeartbeatHandler.cs",
             "LowDisk = state.Disk.Shortage,", "LowDisk = null,"),
-        new("disk reserve refused to every command", "Node/RaftNode.StateMachine.cs",
+        new("disk reserve refused to every command", "Node/RaftNode.Dispatch.cs",
             "_machine.OnDiskReserveRuleFound(found);", "_ = found.Rule;"),
         ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",
             "if (commands.Length < 0 && RefusalOf(commands.Sum("),
@@ -491,17 +491,17 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "        replica.Changes?.Restored(Revision);\n", string.Empty),
         ForProduct("deployment: a removed server that still runs is added again", "Servers/Discovery/DiscoveryPlanner.cs",
             "policy.Readmits && server.IsNewcomer && ", "policy.Readmits && ") with { Needs = "discovery,remove" },
-        ForProduct("deployment: survivors are ranked by index before term", "Servers/Health/GroupHealth.cs",
+        ForPackage("deployment: survivors are ranked by index before term", "Hosting/Health/GroupHealth.cs",
             "(member.Status!.LastLogTerm, member.Status.LastLogIndex)",
             "(member.Status!.LastLogIndex, member.Status.LastLogTerm)") with { Needs = "cut" },
-        ForHosting("deployment: a lock that survives a recovery gets no new time to live",
+        ForPackage("deployment: a lock that survives a recovery gets no new time to live",
             "Locks/StateMachine/CoordinationState.cs", "owner.Renew(Now) with { IsRevoked", "owner with { IsRevoked")
             with { Needs = "locks,recover" },
         ForProduct("deployment: survivors do not prevent a bootstrap", "Node/Identity/GroupBootstrapper.cs",
             "state.Identity.AddSurvivor(survivor);", string.Empty) with { Needs = "first volumes,large,list" },
         ForProduct("deployment: no time to hear of survivors", "Node/RaftNode.Recovery.cs",
             "_bootstrapper.ListenForSurvivors();", string.Empty) with { Needs = "first volumes,large,list" },
-        ForProduct("deployment: an unreachable voter counts as healthy", "Servers/Health/GroupHealth.cs",
+        ForPackage("deployment: an unreachable voter counts as healthy", "Hosting/Health/GroupHealth.cs",
             "return MemberState.Unreachable;", "return MemberState.Follower;"),
         ForProduct("deployment: a returned majority is not told of the recovery", "Node/PeerFilter.cs",
             "TermLimits.IsRecoveryBetween(header.Term, own.Term)", "own.Term < 0") with { Needs = "volumes return,ledger" },
@@ -512,18 +512,18 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "if (lastLogTerm >= Term ||", "if (lastLogTerm >= 0 ||") with { Needs = "volumes return,ledger" },
         ForProduct("deployment: survivors are forgotten in a restart", "Node/JournalRecovery.cs",
             "state.Identity.RecoverSurvivor(survivor.Server);", string.Empty) with { Needs = "first volumes,large,discovery" },
-        ForProduct("deployment: member leave ignores a stall", "Servers/Health/GroupHealth.cs",
+        ForPackage("deployment: member leave ignores a stall", "Hosting/Health/GroupHealth.cs",
             ": MayNeedAfterStall(server);", ": false;"),
         ForProduct("deployment: a demotion is undone", "Node/Leader/SuffrageReconciler.cs",
             "!(server.AwaitsPromotion &&", "!(server.Suffrage == Suffrage.Nonvoter &&") with { Needs = "demote" },
         ForProduct("deployment: a promotion is not recorded", "Node/Membership/ConfigurationRules.cs",
             "next.AwaitsPromotion || promotes", "next.AwaitsPromotion"),
-        ForProduct("deployment: the verdict hides a dispute", "Servers/Health/GroupHealth.cs",
+        ForPackage("deployment: the verdict hides a dispute", "Hosting/Health/GroupHealth.cs",
             "if (Dispute is not { } dispute)", "if (Dispute is not { Index: < 0 } dispute)") with { Needs = "divergence" },
         ForProduct("deployment: a first start advises a forced recovery", "Servers/Discovery/LostMajority.cs",
             " && !configuration.MatchesJournal(server.Id, server.Journal)", " && status.Term > 1")
             with { Needs = "slow start,discovery" },
-        ForProduct("deployment: an election advises a forced recovery", "Servers/Health/GroupHealth.cs",
+        ForPackage("deployment: an election advises a forced recovery", "Hosting/Health/GroupHealth.cs",
             "state is not (MemberState.Empty or MemberState.Unreachable)", "state < MemberState.Lagging"),
         ForProduct("deployment: contact does not end a suspicion", "Node/State/LeaderTracker.cs",
             "        IsSuspected = false;\n", string.Empty),
@@ -550,8 +550,10 @@ internal sealed partial record Mutation(string Name, string File, string Origina
     private static Mutation ForStorage(string name, string file, string original, string replacement) =>
         new($"storage: {name}", file, original, replacement) { Kind = SimulationKind.Storage };
 
-    private static Mutation ForHosting(string name, string file, string original, string replacement) =>
-        ForProduct(name, file, original, replacement) with { Project = "src/Raft.Hosting" };
+    /// <summary>Creates a mutation of the package that the file's first folder names, such as <c>Backups/</c>.</summary>
+    private static Mutation ForPackage(string name, string file, string original, string replacement) =>
+        ForProduct(name, file[(file.IndexOf('/') + 1)..], original, replacement)
+            with { Project = $"src/Raft.{file[..file.IndexOf('/')]}" };
 
     private static Mutation ForDurableState(string name, string file, string original, string replacement) =>
         new(name, file, original, replacement) { Kind = SimulationKind.Durable };
@@ -560,8 +562,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForDurableState(name, file, original, replacement) with { Project = "src/Raft.Persistence" };
 
     private static Mutation ForKeys(string name, string original, string replacement) =>
-        new(name, "Collections/StateMachine/KeyValueStateMachine.cs", original, replacement) { Project = "src/Raft.Hosting" };
+        new(name, "StateMachine/KeyValueStateMachine.cs", original, replacement) { Project = "src/Raft.Collections" };
 
     private static Mutation ForLocks(string name, string file, string original, string replacement) =>
-        new(name, $"Locks/{file}", original, replacement) { Project = "src/Raft.Hosting" };
+        new(name, file, original, replacement) { Project = "src/Raft.Locks" };
 }

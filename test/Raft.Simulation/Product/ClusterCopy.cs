@@ -1,7 +1,7 @@
 using Raft.Actors.Node;
-using Raft.Actors.Servers.Maintenance;
 using Raft.Backups;
 using Raft.Backups.Archiving;
+using Raft.Commands.Offline;
 using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Product;
@@ -113,7 +113,7 @@ internal sealed class ClusterCopy
     {
         var server = Hosts.ServerOf(survivor);
         var alone = new Configuration([new Server(survivor, server.Address)]);
-        server.Disk.Recover(RecoveryPlan.Create(survivor, server.Disk.Audit(), alone), TimeSpan.Zero);
+        server.Disk.Recover(RecoveryPlan.Create(survivor, server.Disk.Audit(), alone), Cluster.Now);
     }
 
     private RaftEnvironment Configure(SimulatedServer server, RaftEnvironment environment)

@@ -2,7 +2,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node;
 using Raft.Actors.Servers;
 using Raft.Actors.Servers.Discovery;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Product;

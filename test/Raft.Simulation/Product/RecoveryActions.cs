@@ -1,5 +1,5 @@
-using Raft.Actors.Servers.Maintenance;
 using Raft.Backups;
+using Raft.Commands.Offline;
 
 namespace Raft.Simulation.Product;
 
@@ -205,7 +205,8 @@ internal static class RecoveryActions
         process.Kill();
         var alone = new Configuration([new Server(survivor.Id, process.Address)]);
         var journal = survivor.Disk.Audit();
-        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, journal, alone), survivor.Cluster.Clocks.OffsetOf(survivor.Id));
+        var wallTime = survivor.Cluster.Now + survivor.Cluster.Clocks.OffsetOf(survivor.Id);
+        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, journal, alone), wallTime);
         survivor.Group.OnRecovered(journal.LastTerm, journal.LastIndex);
         process.StartProcess();
     }

@@ -92,7 +92,7 @@ internal sealed class JournalModel(StorageServer server)
     private void Adopt(List<IPersistentRepresentation> recovered, int count)
     {
         var source = _unacknowledged.Find(batch =>
-            batch.Length >= count && batch.Zip(recovered).All(pair => Matches(pair.First, pair.Second)));
+            batch.Length >= count && Enumerable.Zip(batch, recovered).All(pair => Matches(pair.First, pair.Second)));
         Require(source is not null, $"the events after {LastSequenceNr} were never written together");
         server.Count(count == source.Length ? "unacknowledged batch recovered" : "part of a batch recovered");
         Acknowledge(source[..count]);

@@ -1,4 +1,4 @@
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.Tests.Actors.StateMachine;
 
 namespace Raft.Tests.Actors.Node.Leader;

@@ -4,9 +4,9 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Node.State;
 using Raft.Actors.Servers;
-using Raft.Actors.Servers.Health;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Hosting.Health;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Servers.Discovery;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.Tests.Actors.Client;
 
 namespace Raft.Tests.Actors.Servers.Discovery;

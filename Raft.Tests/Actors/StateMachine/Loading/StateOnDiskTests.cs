@@ -1,6 +1,6 @@
 using System.Text;
 using Akka.Configuration;
-using Raft.Actors.Servers.Maintenance;
+using Raft.Commands.Offline;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Documentation.VisitsExample;

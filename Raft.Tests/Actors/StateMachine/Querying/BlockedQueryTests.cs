@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Servers.Health;
+using Raft.Hosting.Health;
 using Raft.Tests.Actors.StateMachine.Verifying;
 using Raft.Tests.Infrastructure;
 

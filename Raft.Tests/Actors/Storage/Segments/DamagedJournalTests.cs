@@ -1,6 +1,6 @@
 using System.Text;
-using Raft.Actors.Servers.Maintenance;
 using Raft.Collections;
+using Raft.Commands.Offline;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;

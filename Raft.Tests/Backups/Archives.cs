@@ -1,0 +1,13 @@
+using Raft.Actors.StateMachine.Verifying;
+
+namespace Raft.Tests.Backups;
+
+internal static class Archives
+{
+    /// <summary>Returns a valid archive of one group with one block.</summary>
+    public static byte[] Of(byte[] block, string group = "one", string stateMachine = "Notebook") =>
+    [
+        .. new QuarantineArchive(group, new GroupIdentity(7), stateMachine, 10, 0, DateTimeOffset.UnixEpoch).Write([block])
+            .SelectMany(static bytes => bytes.ToArray()),
+    ];
+}

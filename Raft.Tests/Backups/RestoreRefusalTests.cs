@@ -1,0 +1,91 @@
+using Raft.Backups;
+using Raft.Hosting;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Backups;
+
+/// <summary>Tests that a restore changes no group unless the last one can be restored too.</summary>
+[Trait("Category", LongTest.Category)]
+public sealed class RestoreRefusalTests
+{
+    [Fact]
+    public async Task Unreadable_state_is_refused()
+    {
+        await using var source = Start(static raft => raft.AddGroup("last", static () => new Counter(bytes: 4)));
+        await using var target = Start(static raft => raft.AddGroup("last", static () => new Counter(bytes: 8)));
+
+        await AssertRefusedAsync(source, target, "the state machine cannot read");
+
+        Assert.Equal(1L, (await target.GetClient("last").ApplyAsync(new byte[1])).Result);
+    }
+
+    [Fact]
+    public async Task Readable_state_of_another_state_machine_is_refused()
+    {
+        await using var source = Start(static raft => raft.AddGroup("last", static () => new OtherCounter()));
+        await using var target = Start(static raft => raft.AddGroup("last", static () => new Counter()));
+
+        await AssertRefusedAsync(source, target, "'OtherCounter', but the group has 'Counter'");
+    }
+
+    [Fact]
+    public async Task Dry_run_reports_an_archive_of_another_cluster()
+    {
+        await using var source = Start(static _ => { });
+        await using var target = Start(static _ => { });
+        var archive = await BackUpAsync(source);
+
+        var own = await source.Backups.RestoreAsync(new MemoryStream(archive), new() { IsDryRun = true });
+        var foreign = await target.Backups.RestoreAsync(new MemoryStream(archive), new() { IsDryRun = true });
+
+        Assert.False(own.Groups[0].IsForeign);
+        Assert.True(foreign.Groups[0].IsForeign);
+    }
+
+    private static async Task AssertRefusedAsync(RaftRuntime source, RaftRuntime target, string reason)
+    {
+        var archive = await BackUpAsync(source);
+        var first = target.GetClient("first");
+        await first.ApplyAsync(new Note("own"));
+        foreach (var isDryRun in new[] { true, false })
+        {
+            var refusal = await Assert.ThrowsAsync<BackupException>(
+                () => target.Backups.RestoreAsync(new MemoryStream(archive), new() { IsDryRun = isDryRun }));
+
+            Assert.Contains(reason, refusal.Message);
+            Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
+            Assert.Equal("own", Assert.Single(((Notes)(await first.ReadAsync(new ReadNotes())).Result!).Keys));
+            Assert.Null((await first.RequestAsync<RaftStatus>(new GetStatus())).Restore);
+        }
+    }
+
+    private static async Task<byte[]> BackUpAsync(RaftRuntime runtime)
+    {
+        var archive = new MemoryStream();
+        await runtime.Backups.WriteAsync(archive);
+        return archive.ToArray();
+    }
+
+    private static RaftRuntime Start(Action<RaftBuilder> addLast) => RaftRuntime.Start(raft => addLast(raft
+        .UseTemporaryServer()
+        .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }")
+        .ConfigureClients(static client => client with { Timeout = Store.WaitTimeout })
+        .AddGroup("first", static () => new Notebook(), Notebook.Types)));
+
+    private class Counter(int bytes = 8) : IStateMachine
+    {
+        private long _value;
+
+        public object? Apply(in Command command) => ++_value;
+
+        public object? Query(object query) => _value;
+
+        public IStateMachineSnapshot TakeSnapshot() =>
+            new StreamSnapshot(stream => stream.Write(BitConverter.GetBytes(_value), 0, bytes));
+
+        public IStateMachineRestore BeginRestore() =>
+            StreamRestore.Of(static stream => new BinaryReader(stream).ReadInt64(), value => _value = value);
+    }
+
+    private sealed class OtherCounter : Counter;
+}

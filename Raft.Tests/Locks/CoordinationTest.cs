@@ -1,0 +1,138 @@
+using Microsoft.Extensions.Time.Testing;
+using Raft.Locks;
+using Raft.Locks.Client;
+using Raft.Locks.Messages;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Locks;
+
+/// <summary>Base class for tests in which several simulated processes share one coordinator and a fake clock.</summary>
+[Collection(NonParallelTests.Name)]
+public abstract class CoordinationTest
+{
+    private readonly Coordinator _coordinator = new();
+    private readonly Lock _log = new();
+    private readonly PoolActivity _pool = new();
+    private long _index;
+
+    protected static CoordinationSettings Settings { get; } = new() { TimeToLive = TimeSpan.FromSeconds(10) };
+
+    protected FakeTimeProvider Time { get; } = new();
+
+    /// <summary>The number of commands that the group has applied.</summary>
+    protected long Commands => Interlocked.Read(ref _index);
+
+    private protected Connection Connect()
+    {
+        _pool.Track();
+        return new(this);
+    }
+
+    private protected CoordinationClient ClientOf(Connection connection, string name)
+    {
+        var incarnations = 0;
+        return new CoordinationClient(connection, Settings, Time, () => $"{name}{++incarnations}");
+    }
+
+    /// <summary>Advances the clock in small steps. Each waits for the work that the previous one has caused.</summary>
+    protected async Task AdvanceAsync(TimeSpan time)
+    {
+        await _pool.WaitUntilIdleAsync();
+        for (var passed = TimeSpan.Zero; passed < time; passed += Settings.PollInterval)
+        {
+            Step();
+            await _pool.WaitUntilIdleAsync();
+        }
+    }
+
+    /// <summary>Awaits a task, advancing the clock only while nothing else can complete it.</summary>
+    protected async Task<T> AdvanceUntil<T>(Task<T> task)
+    {
+        await _pool.WaitUntilIdleAsync();
+
+        // The pause covers a thread that has taken work from the queue, and has not yet begun it.
+        while (await Task.WhenAny(task, Task.Delay(5)) != task)
+        {
+            await AdvanceAsync(Settings.PollInterval);
+        }
+
+        return await task;
+    }
+
+    // Under xunit's synchronization context, the continuations of timers would be queued instead of running at once.
+    private void Step()
+    {
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            Time.Advance(Settings.PollInterval);
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
+    }
+
+    private protected sealed class Connection(CoordinationTest test) : ICoordinationGroup
+    {
+        public bool IsDisconnected { get; set; }
+
+        public int ResponsesToLose { get; set; }
+
+        /// <summary>Whether commands complete asynchronously, and releases more slowly, so that others overtake them.</summary>
+        public bool IsSlow { get; init; }
+
+        public async Task<CoordinationResult> ApplyAsync(
+            CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            await WaitForConnectionAsync(timeout, cancellationToken).ConfigureAwait(false);
+            for (var turn = command is Release ? 20 : 1; IsSlow && turn > 0; turn--)
+            {
+                await Task.Yield();
+            }
+
+            object? result;
+            lock (test._log)
+            {
+                var now = test.Time.GetUtcNow().ToUnixTimeMilliseconds();
+                var bytes = CoordinationJson.Write(command);
+                result = test._coordinator.Apply(new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now });
+            }
+
+            if (ResponsesToLose > 0)
+            {
+                ResponsesToLose--;
+                throw NoResponse();
+            }
+
+            return CoordinationJson.ReadResult((byte[])result!);
+        }
+
+        public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
+        {
+            await WaitForConnectionAsync(Settings.PollInterval, cancellationToken).ConfigureAwait(false);
+            lock (test._log)
+            {
+                ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
+                return CoordinationJson.ReadResource((byte[])test._coordinator.Query(query)!);
+            }
+        }
+
+        private async Task WaitForConnectionAsync(TimeSpan timeout, CancellationToken cancellationToken)
+        {
+            // Retry until the timeout expires, as RaftClient does.
+            for (var waited = TimeSpan.Zero; IsDisconnected; waited += Settings.PollInterval)
+            {
+                await Task.Delay(Settings.PollInterval, test.Time, cancellationToken).ConfigureAwait(false);
+                if (waited >= timeout)
+                {
+                    throw NoResponse();
+                }
+            }
+        }
+
+        private static RaftRequestException NoResponse() => new(new DeadlineExceeded(RaftOutcome.Unknown, 1, "cut"));
+    }
+}

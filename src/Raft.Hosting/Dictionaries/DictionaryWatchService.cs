@@ -1,0 +1,102 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Raft.Actors.Common.Logging;
+using Raft.Collections.Client;
+
+namespace Raft.Hosting.Dictionaries;
+
+/// <summary>
+/// A background service that passes a dictionary's contents to a callback, initially and after every change.
+/// </summary>
+/// <param name="client">The client of the dictionary's group.</param>
+/// <param name="name">The dictionary's name.</param>
+/// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
+/// <param name="onChanged">The callback.</param>
+/// <param name="services">The host's container, which the callback uses.</param>
+/// <param name="logger">The logger.</param>
+internal sealed partial class DictionaryWatchService(
+    RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> onChanged,
+    IServiceProvider services, ILogger logger)
+    : BackgroundService, IHostedLifecycleService
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
+
+    private readonly TaskCompletionSource _firstNotification = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public async Task StartingAsync(CancellationToken cancellationToken)
+    {
+        await base.StartAsync(CancellationToken.None).ConfigureAwait(false);
+        while (delaysStart && !_firstNotification.Task.IsCompleted)
+        {
+            try
+            {
+                await _firstNotification.Task.WaitAsync(BriefAbsenceFilter.GracePeriod, cancellationToken).ConfigureAwait(false);
+            }
+            catch (TimeoutException)
+            {
+                LogWaiting(logger, name);
+            }
+        }
+    }
+
+    /// <summary>Does nothing, because <see cref="StartingAsync"/> has already started the service.</summary>
+    public override Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        var store = new KeyValueClient(client);
+        var copy = new KeyValueCopy();
+        var prefix = new DictionaryFormat<string, string>(name).Prefix;
+        while (true)
+        {
+            try
+            {
+                await foreach (var _ in store.FollowAsync(prefix, copy, stoppingToken).ConfigureAwait(false))
+                {
+                    await NotifyAsync(copy, stoppingToken).ConfigureAwait(false);
+                }
+            }
+            catch (Exception) when (ServiceContainer.IsDisposed(services))
+            {
+                // A host whose start fails or is cancelled disposes of its container without stopping its services.
+                return;
+            }
+            catch (RaftRequestException failed)
+            {
+                LogReadFailed(logger, name, failed.Message);
+                await Task.Delay(RetryInterval, stoppingToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "The host is waiting for dictionary '{Name}'; start the other servers of its group")]
+    private static partial void LogWaiting(ILogger logger, string name);
+
+    [LoggerMessage(LogLevel.Error, "Failed to read dictionary '{Name}', retrying: {Reason}")]
+    private static partial void LogReadFailed(ILogger logger, string name, string reason);
+
+    [LoggerMessage(LogLevel.Error, "The application rejected the current contents of dictionary '{Name}'; correct them")]
+    private static partial void LogRefused(ILogger logger, string name, Exception cause);
+
+    private async Task NotifyAsync(KeyValueCopy copy, CancellationToken stopping)
+    {
+        try
+        {
+            await onChanged(copy, stopping).ConfigureAwait(false);
+        }
+        catch (Exception cause) when (!stopping.IsCancellationRequested && !ServiceContainer.IsDisposed(services))
+        {
+            // An invalid value reaches all servers at once. If it crashed them, no server would remain to accept a
+            // correction.
+            LogRefused(logger, name, cause);
+        }
+
+        _firstNotification.TrySetResult();
+    }
+}

@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+
+namespace Raft.Hosting.Health;
+
+/// <summary>The settings and the state of a process that the health checks of all its groups share.</summary>
+internal sealed class ProcessHealth : IExtension
+{
+    public const string RescueReason =
+        "the process is in rescue mode, so the application does not run; restart it without Raft:Rescue after the restore";
+
+    /// <summary>Recommendations for the process's settings. They are shown with a check, but never fail it.</summary>
+    public ConcurrentDictionary<HealthCheckKind, string> Advice { get; } = new();
+
+    /// <summary>
+    /// Checks of the files that only a start reads, such as keys. Each describes what the next start would find wrong, or
+    /// returns null. They fail the <see cref="HealthCheckKind.Disk"/> check.
+    /// </summary>
+    public ConcurrentQueue<Func<string?>> NextStartChecks { get; } = new();
+
+    public HealthLimits Limits { get; set; } = HealthLimits.Default;
+
+    /// <summary>Whether the process has begun to stop. It is then not ready, although it still serves.</summary>
+    public bool IsStopping { get; set; }
+
+    /// <summary>Whether a server counts as ready while its group does not exist yet.</summary>
+    public bool IsReadyBeforeBootstrap { get; set; }
+
+    /// <summary>Whether the process runs without its application (<c>raft.rescue</c>). It is then not ready.</summary>
+    public bool IsRescue { get; set; }
+
+    public static ProcessHealth Of(ActorSystem system) => system.WithExtension<ProcessHealth, Provider>();
+
+    private sealed class Provider : ExtensionIdProvider<ProcessHealth>
+    {
+        public override ProcessHealth CreateExtension(ExtendedActorSystem system) => new();
+    }
+}

@@ -1,0 +1,174 @@
+using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Transport.Peers;
+using Raft.Actors.Transport.Tls;
+using Raft.Settings;
+
+namespace Raft.Hosting.Health;
+
+/// <summary>Runs health checks on this process's server of a group.</summary>
+/// <param name="system">The server's actor system.</param>
+/// <param name="group">The group's name.</param>
+internal sealed class ServerHealth(ActorSystem system, string group)
+{
+    private readonly Lazy<RaftSettings> _settings = new(() => RaftSettings.Create(system.Settings.Config, group));
+
+    private readonly Lazy<RaftStorageSettings> _storage =
+        new(() => GroupSections.Read(system.Settings.Config, group, RaftStorageSettings.Read));
+
+    public string Group => group;
+
+    /// <inheritdoc cref="ProcessHealth.Advice"/>
+    public IReadOnlyDictionary<HealthCheckKind, string> Advice => Process.Advice;
+
+    /// <inheritdoc cref="LocalCertificate.Problem"/>
+    public string? CertificateProblem => OwnCertificateCheck.Find(system)?.Certificate?.Problem;
+
+    private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
+
+    private ProcessHealth Process => ProcessHealth.Of(system);
+
+    private ServerMetrics? Metrics => Extension?.MetricsOf(group);
+
+    private long ReserveBytes => Metrics?.Disk?.ReserveBytes ?? 0;
+
+    /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
+    public async Task<string?> FindProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        return kind switch
+        {
+            HealthCheckKind.Live => await CheckLivenessAsync(),
+            HealthCheckKind.Ready => await CheckStatusAsync(FindReadinessProblem),
+            HealthCheckKind.Disk => FindDiskProblem() ?? FindNextStartProblem(),
+            HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
+            HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
+            HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
+            HealthCheckKind.Quota => QuotaHealth.FindProblem(group, Metrics?.Quota),
+            HealthCheckKind.Outbox => FindEffectProblem(),
+            HealthCheckKind.Handlers => Metrics?.ReleaseConflict ?? Metrics?.HandlerProblem,
+            HealthCheckKind.Archive => Metrics?.DescribeArchive?.Invoke().Problem,
+            HealthCheckKind.Members => await FindMemberProblemAsync(timeout, cancellationToken),
+            _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "There is no such health check."),
+        };
+
+        // A node that does not respond may just be busy, which a restart would not fix.
+        async Task<string?> CheckLivenessAsync() => await AskStatusAsync(timeout, cancellationToken) is { } response
+            ? HealthRules.FindLivenessProblem(response)
+            : null;
+
+        async Task<string?> CheckStatusAsync(Func<RaftStatus, string?> rule) =>
+            await AskStatusAsync(timeout, cancellationToken) switch
+            {
+                RaftStatus status => rule(status),
+                RaftFailure failure => failure.Message,
+                null => $"the node did not respond within {timeout.TotalSeconds:0} s",
+                var other => $"the node responded with {other.GetType().Name} instead of a status",
+            };
+    }
+
+    /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
+    public string? FindReadinessProblem(RaftStatus status)
+    {
+        if (Process.IsStopping)
+        {
+            return "the server is stopping";
+        }
+
+        if (Process.IsRescue)
+        {
+            return HealthRules.FindReadinessProblem(status) is { } problem
+                ? $"{ProcessHealth.RescueReason}. Also, {problem}"
+                : ProcessHealth.RescueReason;
+        }
+
+        if (IsExcusedUntilBootstrap(status))
+        {
+            return null;
+        }
+
+        return FindMissedRemoval(status) ?? QuarantinedPeers.Of(system).Explain(HealthRules.FindReadinessProblem(status));
+    }
+
+    /// <summary>Returns whether the server is ready only because <c>raft.ready-before-bootstrap</c> says so.</summary>
+    public async Task<bool> IsExcusedUntilBootstrapAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        Process is { IsReadyBeforeBootstrap: true, IsStopping: false }
+        && await AskStatusAsync(timeout, cancellationToken) is RaftStatus status
+        && IsExcusedUntilBootstrap(status);
+
+    /// <summary>
+    /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
+    /// removed.
+    /// </summary>
+    public bool IsMember(RaftStatus status) =>
+        status.Configuration.Contains(status.ServerId) && FindMissedRemoval(status) is null;
+
+    /// <summary>
+    /// Returns the free and total bytes of the server's data disk, or null if all its data is in an external database.
+    /// </summary>
+    public (long Free, long Total)? GetDiskSpace()
+    {
+        // With PostgreSQL or another journal plugin, only a state on disk is local, and only such a state has a reserve.
+        var isJournalLocal = _storage.Value.Provider != StorageProvider.Postgres;
+        if ((!isJournalLocal && ReserveBytes == 0) || !Directory.Exists(_storage.Value.Directory))
+        {
+            return null;
+        }
+
+        var disk = new DriveInfo(Path.GetFullPath(_storage.Value.Directory));
+        return (disk.AvailableFreeSpace, disk.TotalSize);
+    }
+
+    private bool IsExcusedUntilBootstrap(RaftStatus status) =>
+        Process.IsReadyBeforeBootstrap && HealthRules.IsBeforeFirstLeader(status);
+
+    /// <summary>Returns the node's response to a status request, or null after the timeout.</summary>
+    private async Task<object?> AskStatusAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var identity = await system.ActorSelection($"/user/{ServerPath.NameOf(group)}")
+                .Ask<ActorIdentity>(new Identify(null), timeout, cancellationToken);
+            return identity.Subject is { } server
+                ? await server.Ask<object>(new GetStatus(), timeout, cancellationToken)
+                : new Unavailable("the node was shut down and will not restart in this process") { OnlyRestartHelps = true };
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<string?> FindMemberProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var cluster = await ClusterHealth.SurveyAsync(system, group, timeout, cancellationToken);
+        return cluster.State == ClusterHealth.Healthy ? null : cluster.Verdict;
+    }
+
+    private string? FindEffectProblem() => Metrics is { } metrics
+        ? HealthRules.FindEffectProblem(metrics.Effects, metrics.OutboxAge, _settings.Value)
+            ?? HealthRules.FindTimerProblem(metrics.TimerFailure)
+        : null;
+
+    private string? FindSnapshotProblem(RaftStatus status) => status.SnapshotProblem ?? HealthRules.FindSnapshotProblem(
+        status,
+        MeasuredServers.AgeOfSnapshot(group, status.ServerId),
+        _settings.Value.Snapshots.ThresholdEntries,
+        Process.Limits.SnapshotAge);
+
+    private string? FindMissedRemoval(RaftStatus status) =>
+        status.LeaderId.IsNone ? Extension?.Process.ReportOf(group)?.MissedRemoval : null;
+
+    private string? FindNextStartProblem() =>
+        Process.NextStartChecks.Select(static check => check()).FirstOrDefault(static problem => problem is not null);
+
+    private string? FindDiskProblem()
+    {
+        // Twice the reserve, so that a large reserve or snapshot cannot cause refusals without a warning.
+        var reserve = ReserveBytes;
+        return GetDiskSpace() is { } disk && disk.Free < Math.Max(Process.Limits.FreeBytes, 2 * reserve)
+            ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
+                + (reserve == 0 ? null
+                    : disk.Free < reserve ? $", less than its reserve of {reserve >> 20} MiB; delete data or enlarge the disk"
+                    : $"; new writes are refused below {reserve >> 20} MiB")
+            : null;
+    }
+}
