@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 
@@ -9,7 +9,7 @@ namespace Raft.Actors.Node;
 /// Rebuilds a node's state by replaying its journal. After log compaction the journal no longer starts at the first event;
 /// recovery then fails unless the newest snapshot covers everything that was deleted.
 /// </summary>
-internal sealed class JournalRecovery(NodeState state, NodeEffects effects, RetainedSnapshots retained, LogCompactor compaction)
+internal sealed class JournalRecovery(NodeState state, NodeOutput output, RetainedSnapshots retained, LogCompactor compaction)
 {
     private const string Remedy = JournalDamage.Remedy;
 
@@ -89,20 +89,20 @@ internal sealed class JournalRecovery(NodeState state, NodeEffects effects, Reta
         var initialConfiguration = state.Settings.InitialConfiguration;
         if (isEmpty && initialConfiguration.IsVoter(state.Self))
         {
-            effects.Logger.Info(
+            output.Logger.Info(
                 "{Server} started with an empty journal: the group will bootstrap with configuration {Configuration} once "
                     + "every voter has confirmed that it is empty",
                 state.Name, initialConfiguration);
         }
         else if (log.LastIndex > 0 || state.Term > 0)
         {
-            effects.Logger.Info(
+            output.Logger.Info(
                 "{Server} recovered from its journal: term {Term}, entries {FirstIndex} to {LastIndex}/{LastTerm}",
                 state.Name, state.Term, log.FirstIndex, log.LastIndex, log.LastTerm);
         }
         else
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} started with an empty journal and is not listed as a voter in raft.servers: it waits to be added to "
                     + "a group",
                 state.Name);

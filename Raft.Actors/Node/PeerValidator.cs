@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -10,7 +10,7 @@ namespace Raft.Actors.Node;
 /// Validates peer messages. Rejects unknown senders (<see cref="PeerFilter"/>), unsolicited responses
 /// (<see cref="ResponseEndpoint"/>) and messages that contradict local state.
 /// </summary>
-internal sealed class PeerValidator(NodeState state, NodeEffects effects)
+internal sealed class PeerValidator(NodeState state, NodeOutput output)
 {
     private readonly PeerFilter _filter = new(state.Settings.Group, state.Self);
 
@@ -27,9 +27,9 @@ internal sealed class PeerValidator(NodeState state, NodeEffects effects)
 
         if (_filter.ShouldLog(refusal.Kind, message.Header.From, state.Configuration, state.Now))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} rejected {MessageType} from {Sender}: {Reason}",
-                state.Name, message.GetType().Name, LogText.Sanitize(effects.Sender.Path.ToString()),
+                state.Name, message.GetType().Name, LogText.Sanitize(output.Sender.Path.ToString()),
                 LogText.Sanitize(refusal.Reason));
         }
 
@@ -37,7 +37,7 @@ internal sealed class PeerValidator(NodeState state, NodeEffects effects)
         {
             // The sender of a forwarded request is a client. It used a server that has not yet learned of its own removal, so
             // redirect it to the leader.
-            effects.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
+            output.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
         }
 
         return true;
@@ -46,11 +46,11 @@ internal sealed class PeerValidator(NodeState state, NodeEffects effects)
     /// <summary>Logs a request that could not be deserialized, at a limited rate.</summary>
     public void LogUnreadable(UnreadableRequest unreadable)
     {
-        if (effects.ShouldLog(default, "unreadable"))
+        if (output.ShouldLog(default, "unreadable"))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} rejected a request from {Sender}: {Reason}",
-                state.Name, LogText.Sanitize(effects.Sender.Path.ToString()), unreadable.Reason);
+                state.Name, LogText.Sanitize(output.Sender.Path.ToString()), unreadable.Reason);
         }
     }
 
@@ -66,9 +66,9 @@ internal sealed class PeerValidator(NodeState state, NodeEffects effects)
             state.Safety.RecordContradiction(violation.Message);
         }
 
-        if (effects.ShouldLog(message.Header.From, violation.AffectsCommitted ? "contradiction" : "second leader"))
+        if (output.ShouldLog(message.Header.From, violation.AffectsCommitted ? "contradiction" : "second leader"))
         {
-            effects.Logger.Error(
+            output.Logger.Error(
                 "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
                 + "(docs/operations/troubleshooting.md, Broken safety)",
                 state.Name, message.GetType().Name, violation.Message);

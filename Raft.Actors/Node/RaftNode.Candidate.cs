@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 
 namespace Raft.Actors.Node;
 

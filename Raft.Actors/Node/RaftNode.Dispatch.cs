@@ -1,8 +1,8 @@
 using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Archiving;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -206,7 +206,7 @@ internal sealed partial class RaftNode
             case StateInvalidated invalidated:
                 OnStateInvalidated(invalidated);
                 break;
-            case Terminated terminated when terminated.ActorRef.Equals(_effects.StateMachine):
+            case Terminated terminated when terminated.ActorRef.Equals(_output.StateMachine):
                 _faults.RestartNode("its state machine actor was stopped");
                 break;
 
@@ -215,7 +215,7 @@ internal sealed partial class RaftNode
                 _safeguards.OnIntegrityReport(report, _leader);
                 break;
             case StateDamagedException damage:
-                _effects.TellStateMachine(damage);
+                _output.TellStateMachine(damage);
                 break;
             case JournalQuarantined:
                 _health.Integrity.OnJournalQuarantined();

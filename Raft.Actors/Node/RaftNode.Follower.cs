@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node;
@@ -92,7 +92,7 @@ internal sealed partial class RaftNode
     {
         if (!TryFollow(heartbeat.Header))
         {
-            _effects.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
+            _output.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
             return;
         }
 

@@ -1,5 +1,5 @@
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
@@ -27,11 +27,11 @@ internal sealed partial class RaftNode
         _state.Safety.ClearContradiction();
         _archive.OnElected();
         _leader = new LeaderRole(
-            _state, _effects, _proposals, _leadershipTransfer, _restores, _machine, _health, _retainedSnapshots, _snapshots,
+            _state, _output, _proposals, _leadershipTransfer, _restores, _machine, _health, _retainedSnapshots, _snapshots,
             _compaction, _observations);
         SetRole(RaftRole.Leader);
         Become(Validated(Leader));
-        _effects.TellStateMachine(new LeadershipChanged(_state.Term, _isTransferElection));
+        _output.TellStateMachine(new LeadershipChanged(_state.Term, _isTransferElection));
         _leader.Start(_followerReads.TakeAll());
     }
 
@@ -120,6 +120,6 @@ internal sealed partial class RaftNode
 
         _leader.End();
         _leader = null;
-        _effects.TellStateMachine(new LeadershipChanged(Term: null));
+        _output.TellStateMachine(new LeadershipChanged(Term: null));
     }
 }

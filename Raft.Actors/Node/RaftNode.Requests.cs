@@ -14,42 +14,42 @@ internal sealed partial class RaftNode
         {
             case GetStatus:
                 _links.ProbeIfDue();
-                _effects.Reply(Status());
+                _output.Reply(Status());
                 break;
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
             case Read or ReadChanges or OpenExport when _state.Configuration.IsAwaitingRestore:
-                _effects.Reply(new Unavailable(OpenGroup.Reason));
+                _output.Reply(new Unavailable(OpenGroup.Reason));
                 break;
             case OpenExport open when open.Group != _state.Identity.Group:
-                _effects.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
+                _output.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
                 break;
             case OpenExport when _machine.ReplayCheck.UncheckedReason is { } reason:
-                _effects.Reply(new Unavailable(reason));
+                _output.Reply(new Unavailable(reason));
                 break;
             case OpenExport or ReadExport:
-                _effects.TellStateMachine(new ExportRequested(request, Sender));
+                _output.TellStateMachine(new ExportRequested(request, Sender));
                 break;
             case EraseDeleted erase:
                 _erasure.OnRequest(erase);
                 break;
             case WakeArchiver wake when _leader is not null:
                 _archive.OnWake(wake);
-                _effects.Reply(Status());
+                _output.Reply(Status());
                 break;
             case CheckRestore check:
                 _restores.OnCheck(check, _environment.MeasureDisk?.Invoke());
                 break;
             case PrepareRestore prepare:
-                _effects.TellStateMachine(new PreparationRequested(prepare.RestoreId, Sender));
+                _output.TellStateMachine(new PreparationRequested(prepare.RestoreId, Sender));
                 break;
             case ReadWitness witness:
-                _effects.TellStateMachine(new WitnessRequested(witness, Sender));
+                _output.TellStateMachine(new WitnessRequested(witness, Sender));
                 break;
             case GetLeader:
                 var leader = new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress);
-                _effects.Reply(leader with { Contract = _machine.Profile.Contract });
+                _output.Reply(leader with { Contract = _machine.Profile.Contract });
                 break;
             case Bootstrap bootstrap:
                 _bootstrapper.OnBootstrap(bootstrap);
@@ -58,10 +58,10 @@ internal sealed partial class RaftNode
                 _bootstrapper.OnDiscoveryVoteRequest(voteRequest);
                 break;
             case DescribeServer:
-                _effects.Reply(new InvalidRequest("DescribeServer must be sent to /user/raft-{group}-discovery"));
+                _output.Reply(new InvalidRequest("DescribeServer must be sent to /user/raft-{group}-discovery"));
                 break;
             case GetConfiguration:
-                _effects.Reply(_reports.ConfigurationInfo(_leader));
+                _output.Reply(_reports.ConfigurationInfo(_leader));
                 break;
             case Read read when RequestRules.Of(read).ServedBy == ServedBy.AnyServer:
                 _followerReads.OnRead(read);
@@ -77,7 +77,7 @@ internal sealed partial class RaftNode
                 Refuse(unreadable);
                 break;
             case Shutdown { IsRemote: true }:
-                _effects.Reply(RaftSupervisor.RefusedShutdown);
+                _output.Reply(RaftSupervisor.RefusedShutdown);
                 break;
             case Shutdown:
                 OnShutdown();
@@ -117,7 +117,7 @@ internal sealed partial class RaftNode
                 + "was removed, or has not been added yet"),
             _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),
         };
-        _effects.Reply(refusal);
+        _output.Reply(refusal);
     }
 
     /// <summary>Rejects every waiting request that has not been appended to the log.</summary>
@@ -129,12 +129,12 @@ internal sealed partial class RaftNode
         _restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())
         {
-            _effects.Tell(client, reason);
+            _output.Tell(client, reason);
         }
     }
 
     private RaftStatus Status() => _reports.Status(_leader) with
     {
-        OwnQueryWait = _state.Now - _machine.Shared.Queries.FindOldest(_effects.Sender),
+        OwnQueryWait = _state.Now - _machine.Shared.Queries.FindOldest(_output.Sender),
     };
 }

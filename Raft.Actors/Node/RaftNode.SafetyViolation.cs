@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
@@ -102,10 +102,10 @@ internal sealed partial class RaftNode
                 BecomeStopping();
                 break;
             case GetStatus:
-                _effects.Reply(Status());
+                _output.Reply(Status());
                 break;
             case ForwardedRequest or IRaftRequest:
-                _effects.Reply(new Unavailable(_state.Safety.NotServing!));
+                _output.Reply(new Unavailable(_state.Safety.NotServing!));
                 break;
         }
     }

@@ -1,6 +1,6 @@
 using Akka.Persistence;
 using Raft.Actors.Common;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 
 namespace Raft.Actors.Node;
 

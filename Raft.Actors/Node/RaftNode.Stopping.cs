@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.Output;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
@@ -114,7 +114,7 @@ internal sealed partial class RaftNode
         var dueAt = _state.Now + (_state.Settings.Journal.StallTimeout / 2);
         var request = new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses, dueAt);
         _machine.Shared.Busy.PendingStop = request;
-        _effects.TellStateMachine(request);
+        _output.TellStateMachine(request);
     }
 
     private void Stopping(object message)
@@ -149,7 +149,7 @@ internal sealed partial class RaftNode
                 Context.Stop(Self);
                 break;
             case ForwardedRequest or (IRaftRequest and not Shutdown):
-                _effects.Reply(new ShuttingDown(RaftOutcome.NotDone));
+                _output.Reply(new ShuttingDown(RaftOutcome.NotDone));
                 break;
         }
     }

@@ -86,7 +86,7 @@ internal sealed partial class RaftNode
         }
 
         var granted = refusal is null;
-        _effects.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
+        _output.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
         if (granted && _state.Role == RaftRole.PreCandidate
             && VotingRule.ShouldYield(
                 _state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
@@ -163,7 +163,7 @@ internal sealed partial class RaftNode
     private void RefuseVote(PeerHeader candidate, VoteRefusal refusal)
     {
         LogRefusal("vote", candidate, refusal);
-        _effects.Reply(new VoteResponse(_state.HeaderTo(candidate.From), Granted: false));
+        _output.Reply(new VoteResponse(_state.HeaderTo(candidate.From), Granted: false));
     }
 
     private void LogRefusal(string kind, PeerHeader candidate, VoteRefusal refusal)
@@ -179,7 +179,7 @@ internal sealed partial class RaftNode
             VoteRefusal.LogIsBehind => "its log is behind",
             _ => throw new UnreachableException(),
         };
-        if (_effects.ShouldLog(candidate.From, reason))
+        if (_output.ShouldLog(candidate.From, reason))
         {
             _logger.Info(
                 "{Server} refused its {Kind} to {Candidate} in term {Term}: {Reason}",

@@ -3,7 +3,6 @@ using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Archiving;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.Health;
@@ -12,6 +11,7 @@ using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Leader.Administration;
 using Raft.Actors.Node.Leader.LeadershipTransfers;
 using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine;
@@ -48,7 +48,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly ILoggingAdapter _logger;
 
     private readonly NodeState _state;
-    private readonly ActorEffects _effects;
+    private readonly ActorOutput _output;
     private readonly ProposalQueue _proposals;
     private readonly NodeTermination _termination;
 
@@ -102,48 +102,48 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             WallClock = () => clock.Now,
             SkippedTime = environment.SkippedTime,
         };
-        var effects = _effects = new ActorEffects(this, Context);
-        _termination = new NodeTermination(effects);
+        var output = _output = new ActorOutput(this, Context);
+        _termination = new NodeTermination(output);
         _proposals = new ProposalQueue(state.Settings.Admission, state.Metrics);
-        _observations = new ObservationPublisher(state, effects);
+        _observations = new ObservationPublisher(state, output);
         var version = new VersionSupport(state, environment.Codec.GetCapabilities(environment.Software));
-        var integrity = new ReplicaIntegrity(state, effects, environment.IntegrityHistory);
-        _machine = new StateMachineProxy(state, effects, version, integrity, environment.Codec);
-        _faults = new StateMachineFaultHandler(state, effects, _machine, _termination, environment.PreviousFailure);
-        _leadershipTransfer = new LeadershipTransferTracker(state, effects);
-        _membership = new LocalMembership(state, effects);
-        _retainedSnapshots = new RetainedSnapshots(state, effects);
+        var integrity = new ReplicaIntegrity(state, output, environment.IntegrityHistory);
+        _machine = new StateMachineProxy(state, output, version, integrity, environment.Codec);
+        _faults = new StateMachineFaultHandler(state, output, _machine, _termination, environment.PreviousFailure);
+        _leadershipTransfer = new LeadershipTransferTracker(state, output);
+        _membership = new LocalMembership(state, output);
+        _retainedSnapshots = new RetainedSnapshots(state, output);
         _snapshots = new SnapshotCoordinator(
-            state, effects, _machine, integrity, _retainedSnapshots, _observations, environment.EarlySnapshots);
-        _restores = new RestoreRequests(state, effects, _machine, _snapshots, _leadershipTransfer);
-        _receivedState = new ReceivedState(state, effects, _machine, integrity, _faults, _snapshots, _membership);
-        _snapshotInstaller = new SnapshotInstaller(state, effects, _retainedSnapshots, _snapshots, _receivedState, _observations);
-        _snapshotSelector = new SnapshotSelector(state, effects, _retainedSnapshots, _machine);
-        _adoption = new StateAdoption(state, effects, _machine, _retainedSnapshots, _snapshots);
-        _archive = new ArchiveSource(state, effects, _machine);
-        _compaction = new LogCompactor(state, effects, _retainedSnapshots, _machine, integrity);
+            state, output, _machine, integrity, _retainedSnapshots, _observations, environment.EarlySnapshots);
+        _restores = new RestoreRequests(state, output, _machine, _snapshots, _leadershipTransfer);
+        _receivedState = new ReceivedState(state, output, _machine, integrity, _faults, _snapshots, _membership);
+        _snapshotInstaller = new SnapshotInstaller(state, output, _retainedSnapshots, _snapshots, _receivedState, _observations);
+        _snapshotSelector = new SnapshotSelector(state, output, _retainedSnapshots, _machine);
+        _adoption = new StateAdoption(state, output, _machine, _retainedSnapshots, _snapshots);
+        _archive = new ArchiveSource(state, output, _machine);
+        _compaction = new LogCompactor(state, output, _retainedSnapshots, _machine, integrity);
         _eviction = new LogEviction(state, _machine, environment.LogCache);
-        _snapshotCleaner = new SnapshotCleaner(state, effects, _retainedSnapshots, _snapshots);
-        _storageRepair = new StorageRepair(state, effects, _machine, _retainedSnapshots, _snapshots, _compaction);
+        _snapshotCleaner = new SnapshotCleaner(state, output, _retainedSnapshots, _snapshots);
+        _storageRepair = new StorageRepair(state, output, _machine, _retainedSnapshots, _snapshots, _compaction);
         _erasure = new Erasure(
-            state, effects, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, _archive, environment.Files,
+            state, output, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, _archive, environment.Files,
             () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId));
-        var disk = new DiskMonitor(state, effects, _machine, _snapshots, environment.UsesDatabase);
-        _bootstrapper = new GroupBootstrapper(state, effects);
-        _forwarder = new RequestForwarder(state, effects);
-        var release = new ReleaseReadiness(state, effects, _machine);
+        var disk = new DiskMonitor(state, output, _machine, _snapshots, environment.UsesDatabase);
+        _bootstrapper = new GroupBootstrapper(state, output);
+        _forwarder = new RequestForwarder(state, output);
+        var release = new ReleaseReadiness(state, output, _machine);
         _health = new LocalHealth(state, _bootstrapper, _machine, integrity, release, _snapshots, _adoption);
-        _safeguards = new Safeguards(state, effects, _machine, _health, _faults, disk, _storageRepair);
+        _safeguards = new Safeguards(state, output, _machine, _health, _faults, disk, _storageRepair);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
-        var queries = new QueryDispatcher(state, effects, _machine.Shared.Queries);
-        _followerReads = new FollowerReadHandler(state, effects, _machine, _health, queries, firstSequence);
-        _campaign = new Campaign(state, effects);
-        _campaignPolicy = new CampaignPolicy(state, effects, _health, _campaign, environment.Elections);
+        var queries = new QueryDispatcher(state, output, _machine.Shared.Queries);
+        _followerReads = new FollowerReadHandler(state, output, _machine, _health, queries, firstSequence);
+        _campaign = new Campaign(state, output);
+        _campaignPolicy = new CampaignPolicy(state, output, _health, _campaign, environment.Elections);
         _links = new PeerLinks(state, _campaign);
-        _appendHandler = new AppendEntriesHandler(state, effects, _machine, _retainedSnapshots, _snapshots);
-        _heartbeatHandler = new HeartbeatHandler(state, effects, _machine, _health, () => _links.FindSilent().Unreachable.Length);
-        _recovery = new JournalRecovery(state, effects, _retainedSnapshots, _compaction);
-        _peerValidator = new PeerValidator(state, effects);
+        _appendHandler = new AppendEntriesHandler(state, output, _machine, _retainedSnapshots, _snapshots);
+        _heartbeatHandler = new HeartbeatHandler(state, output, _machine, _health, () => _links.FindSilent().Unreachable.Length);
+        _recovery = new JournalRecovery(state, output, _retainedSnapshots, _compaction);
+        _peerValidator = new PeerValidator(state, output);
         _reports = new NodeStatusReporter(state, _machine, _health, _retainedSnapshots, _proposals, _links);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
@@ -195,8 +195,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,
         };
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));
-        _effects.StateMachine = Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine");
-        Context.Watch(_effects.StateMachine);
+        _output.StateMachine = Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine");
+        Context.Watch(_output.StateMachine);
         base.PreStart();
     }
 
@@ -242,7 +242,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         }
     }
 
-    private sealed class ActorEffects(RaftNode node, IActorContext context) : NodeEffects(node._state)
+    private sealed class ActorOutput(RaftNode node, IActorContext context) : NodeOutput(node._state)
     {
         public override IActorRef Self { get; } = context.Self;
 

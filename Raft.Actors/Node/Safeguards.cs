@@ -1,8 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -17,7 +17,7 @@ namespace Raft.Actors.Node;
 /// </summary>
 /// <remarks>A parameter <c>leader</c> is the leader role, or null if this server does not lead.</remarks>
 internal sealed class Safeguards(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, StateMachineFaultHandler faults,
+    NodeState state, NodeOutput output, StateMachineProxy machine, LocalHealth health, StateMachineFaultHandler faults,
     DiskMonitor disk, StorageRepair storageRepair)
 {
     private readonly ReplicaIntegrity _integrity = health.Integrity;
@@ -76,7 +76,7 @@ internal sealed class Safeguards(
                 OnCheckConcluded(concluded.Check);
                 break;
             case StateDamaged damaged when _integrity.Damage is null:
-                effects.Logger.Error("{Server} found damage in its state: {Damage}", state.Name, damaged.Reason);
+                output.Logger.Error("{Server} found damage in its state: {Damage}", state.Name, damaged.Reason);
                 _integrity.OnDamaged(damaged.Reason);
                 break;
             case RepairBlocked blocked:
@@ -98,7 +98,7 @@ internal sealed class Safeguards(
     {
         _isIsolationRequested = false;
         machine.Isolate(isolated);
-        effects.Logger.Error(
+        output.Logger.Error(
             "{Server} stopped serving clients but still votes: {Reason}", state.Name, _integrity.IsolationReason!);
     }
 
@@ -111,7 +111,7 @@ internal sealed class Safeguards(
         if (isolated.Term > 0
             && (isolated.Journal != state.Identity.Journal || TermLimits.IsRecoveryBetween(isolated.Term, state.Log.LastTerm)))
         {
-            effects.TellStateMachine(ClearOutvotedMark.Instance);
+            output.TellStateMachine(ClearOutvotedMark.Instance);
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed class Safeguards(
         if (changed != _reported)
         {
             _reported = changed;
-            effects.Tell(effects.Supervisor, changed);
+            output.Tell(output.Supervisor, changed);
         }
     }
 
@@ -132,7 +132,7 @@ internal sealed class Safeguards(
     {
         var level = LogLevelOf(check, _integrity.LastCheck?.Outcome);
         _integrity.OnConcluded(check);
-        effects.Logger.Log(
+        output.Logger.Log(
             level, null, "{Server} applied the result of a consistency check: {Result}", state.Name, check.Summary);
     }
 
@@ -161,7 +161,7 @@ internal sealed class Safeguards(
             && state.Role == RaftRole.Follower && _integrity.TrustedLeaderTerm == state.Term)
         {
             _isIsolationRequested = true;
-            effects.TellStateMachine(new IsolateState(damage));
+            output.TellStateMachine(new IsolateState(damage));
         }
     }
 }

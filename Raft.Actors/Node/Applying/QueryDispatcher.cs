@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Applying;
 /// Sends the queries of reads to the state machine's actor, and refuses those beyond the limits. A query sees every entry that
 /// was dispatched before it, because both wait in the same mailbox.
 /// </summary>
-internal sealed class QueryDispatcher(NodeState state, NodeEffects effects, QueryBacklog backlog)
+internal sealed class QueryDispatcher(NodeState state, NodeOutput output, QueryBacklog backlog)
 {
     /// <summary>Runs a query after all dispatched entries have been applied.</summary>
     public void Serve(PendingRead read) => Run([ClientQuery.Of(read)]);
@@ -43,7 +43,7 @@ internal sealed class QueryDispatcher(NodeState state, NodeEffects effects, Quer
             switch (read)
             {
                 case { ReadIndexRequest: { } request }:
-                    effects.Tell(
+                    output.Tell(
                         read.Client,
                         new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
@@ -51,7 +51,7 @@ internal sealed class QueryDispatcher(NodeState state, NodeEffects effects, Quer
                     queries.Add(ClientQuery.Of(read));
                     break;
                 case { Query: null }:
-                    effects.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
+                    output.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
                     break;
                 case { MaxStaleness: null }:
                     queries.Add(ClientQuery.Of(read));
@@ -59,7 +59,7 @@ internal sealed class QueryDispatcher(NodeState state, NodeEffects effects, Quer
                 case { MaxStaleness: { } bound }:
                     if (!TryServeBounded(read, staleness))
                     {
-                        effects.Tell(read.Client, new TooStale(staleness, bound));
+                        output.Tell(read.Client, new TooStale(staleness, bound));
                     }
 
                     break;
@@ -77,7 +77,7 @@ internal sealed class QueryDispatcher(NodeState state, NodeEffects effects, Quer
         var admitted = queries.RemoveAll(query => !TryAdmit(query));
         if (!admitted.IsEmpty)
         {
-            effects.TellStateMachine(new RunQueries(admitted, state.Identity.Group) { Log = state.Log.View });
+            output.TellStateMachine(new RunQueries(admitted, state.Identity.Group) { Log = state.Log.View });
         }
     }
 
@@ -87,13 +87,13 @@ internal sealed class QueryDispatcher(NodeState state, NodeEffects effects, Quer
         var size = RequestRules.SizeOf(query.Query);
         if (size > limits.MaxCommandBytes)
         {
-            effects.Tell(query.Client, new TooLarge(size, limits.MaxCommandBytes));
+            output.Tell(query.Client, new TooLarge(size, limits.MaxCommandBytes));
             return false;
         }
 
         if (!limits.HasRoomForRead(backlog.Count, size))
         {
-            effects.Tell(query.Client, new Overloaded(backlog.Count, PendingRead.RetryAfter));
+            output.Tell(query.Client, new Overloaded(backlog.Count, PendingRead.RetryAfter));
             return false;
         }
 

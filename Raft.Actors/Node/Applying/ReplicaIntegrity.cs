@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.Applying;
 /// Tracks whether this replica's state is damaged or has diverged, and the replica's participation in consistency checks
 /// (docs/operations/troubleshooting.md).
 /// </summary>
-internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, IntegrityHistory history)
+internal sealed class ReplicaIntegrity(NodeState state, NodeOutput output, IntegrityHistory history)
 {
     private static readonly TimeSpan RepairWindow = TimeSpan.FromHours(1);
 
@@ -306,7 +306,7 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
         if (History.IsCopy != isCopy)
         {
             History = History with { IsCopy = isCopy };
-            effects.TellStateMachine(new CopyMarked(isCopy));
+            output.TellStateMachine(new CopyMarked(isCopy));
         }
     }
 
@@ -318,7 +318,7 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeEffects effects, Int
 
     private ReplicaReport NewReport()
     {
-        var incarnation = _incarnation ??= effects.NewToken();
+        var incarnation = _incarnation ??= output.NewToken();
         var check = IsIsolated ? null : Check;
         return new ReplicaReport(Math.Max(1, unchecked(incarnation + ++_revisions)), incarnation)
         {

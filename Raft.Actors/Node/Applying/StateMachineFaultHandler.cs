@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Applying;
 /// stopped at it rebuilds its state without it (<see cref="SkippedEntries"/>).
 /// </summary>
 internal sealed class StateMachineFaultHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
+    NodeState state, NodeOutput output, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
 {
     private bool _isRebuilding;
 
@@ -45,7 +45,7 @@ internal sealed class StateMachineFaultHandler(
             return;
         }
 
-        effects.Logger.Error(
+        output.Logger.Error(
             fault.Cause, "{Server} is restarting with a new state machine: {Fault}", state.Name, fault.Description);
         termination.Fail(
             new NodeFailed(fault.Description, index => new StateMachineFailed(index, fault.Cause.Message, RaftOutcome.Unknown))
@@ -60,12 +60,12 @@ internal sealed class StateMachineFaultHandler(
     {
         machine.StopAt(fault);
         var thrown = fault.IsReplayMismatch ? null : fault.Cause;
-        effects.Logger.Error(thrown, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
+        output.Logger.Error(thrown, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
         var minDelay = 6 * state.Settings.RestartMaxBackoff;
         StartRetryTimer(Backoff.Exponential(minDelay, 60 * minDelay, occurrences - 1, state.Random));
     }
 
-    private void StartRetryTimer(TimeSpan delay) => effects.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, delay);
+    private void StartRetryTimer(TimeSpan delay) => output.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, delay);
 
     /// <summary>
     /// Retries the failed entry, because the cause may be transient, such as a full disk. Retries back off exponentially,
@@ -92,7 +92,7 @@ internal sealed class StateMachineFaultHandler(
     public void RestartNode(string reason)
     {
         var failed = machine.StoppedAt?.Entries;
-        effects.Logger.Info("{Server} is restarting: {Reason}", state.Name, reason);
+        output.Logger.Info("{Server} is restarting: {Reason}", state.Name, reason);
         termination.Fail(
             new NodeFailed(reason, index => new StateMachineFailed(index, reason, RaftOutcome.Unknown))
             {
@@ -114,18 +114,18 @@ internal sealed class StateMachineFaultHandler(
         var isStateInvalid = false;
         foreach (var skip in state.Log.Skips.CommittedBetween(previous, state.CommitIndex))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}",
                 state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
             {
-                effects.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
+                output.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
             }
 
             replies = replies.RemoveAll(pending => pending.Index == skip.At);
             if (machine.StoppedAt is null && machine.LastDispatched >= skip.Index)
             {
-                effects.Logger.Error(
+                output.Logger.Error(
                     "{Server} has applied entry {Index}, which the group skipped: it discards its state and rebuilds it",
                     state.Name, skip.Index);
                 isStateInvalid = true;
@@ -137,7 +137,7 @@ internal sealed class StateMachineFaultHandler(
             foreach (var pending in replies)
             {
                 var response = new StateMachineFailed(pending.Index, "an earlier entry was skipped", RaftOutcome.Unknown);
-                effects.Tell(pending.Client, response);
+                output.Tell(pending.Client, response);
             }
 
             RestartNode("its state includes an entry that was skipped");

@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica;
@@ -15,7 +15,7 @@ namespace Raft.Actors.Node.Applying;
 /// figure 2). A server without a state keeps its log and its vote, but cannot serve clients.
 /// </summary>
 internal sealed class StateMachineProxy(
-    NodeState state, NodeEffects effects, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
+    NodeState state, NodeOutput output, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
     private string? _loadFailure;
     private bool _hasQueriedVersion;
@@ -167,7 +167,7 @@ internal sealed class StateMachineProxy(
         IsOpening = false;
         Opened = opened;
         Profile = Profile with { IsDurable = true };
-        effects.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
+        output.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
     }
 
     /// <summary>Records the state machine's progress.</summary>
@@ -208,7 +208,7 @@ internal sealed class StateMachineProxy(
                 ReplayCheck.OnDispatching(limit, hasCaughtUp: Lag.IsMeasured || state.Role == RaftRole.Leader);
             }
 
-            effects.TellStateMachine(new ApplyCommitted(state.Log.View, limit, replies)
+            output.TellStateMachine(new ApplyCommitted(state.Log.View, limit, replies)
             {
                 Skips = skips.Committed(state.CommitIndex),
                 Group = state.Identity.Group,
@@ -220,7 +220,7 @@ internal sealed class StateMachineProxy(
         {
             foreach (var pending in replies)
             {
-                effects.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, RaftOutcome.Unknown));
+                output.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, RaftOutcome.Unknown));
             }
         }
     }
@@ -239,7 +239,7 @@ internal sealed class StateMachineProxy(
         ReplayCheck.Restart(snapshot.Index);
         if (version.Supports(snapshot))
         {
-            effects.TellStateMachine(new LoadState(snapshot, libraryOnly));
+            output.TellStateMachine(new LoadState(snapshot, libraryOnly));
         }
         else
         {
@@ -258,10 +258,10 @@ internal sealed class StateMachineProxy(
             return;
         }
 
-        effects.Logger.Info("{Server} loaded the snapshot at index {Index}", state.Name, snapshot.Index);
+        output.Logger.Info("{Server} loaded the snapshot at index {Index}", state.Name, snapshot.Index);
         if (integrity.Isolation is not null)
         {
-            effects.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
+            output.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
             integrity.OnRepaired();
         }
 
@@ -319,7 +319,7 @@ internal sealed class StateMachineProxy(
     {
         if (version.IsUnsupported && !_hasQueriedVersion)
         {
-            effects.TellStateMachine(GetSupportedVersion.Instance);
+            output.TellStateMachine(GetSupportedVersion.Instance);
         }
 
         _hasQueriedVersion = version.IsUnsupported;
@@ -335,7 +335,7 @@ internal sealed class StateMachineProxy(
         version.SetSupportedVersion(supported);
         if (version.IsUnsupported)
         {
-            effects.Logger.Error(
+            output.Logger.Error(
                 "{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.UnsupportedReason);
             return;
         }

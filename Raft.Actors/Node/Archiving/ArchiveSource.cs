@@ -1,7 +1,7 @@
 using System.Text;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Archiving;
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Archiving;
 /// Only applied entries are archived. They include every acknowledged write, and no command at which the state machine stops
 /// until an operator skips it.
 /// </remarks>
-internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateMachineProxy machine)
+internal sealed class ArchiveSource(NodeState state, NodeOutput output, StateMachineProxy machine)
 {
     private long _retainAfter;
     private long _reads;
@@ -54,7 +54,7 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
         var current = (state.Term, state.Role == RaftRole.Leader, snapshotIndex, _wakeRequests);
         if (_subscriber is not null && current != _notified)
         {
-            effects.Tell(_subscriber, Akka.Done.Instance);
+            output.Tell(_subscriber, Akka.Done.Instance);
             _subscriber = null;
             _notified = current;
         }
@@ -87,13 +87,13 @@ internal sealed class ArchiveSource(NodeState state, NodeEffects effects, StateM
         };
         if (request.After is not { } after || after < log.BaseIndex || after >= applied.LastApplied)
         {
-            effects.Tell(effects.Sender, applied);
+            output.Tell(output.Sender, applied);
             return;
         }
 
         var settings = state.Settings;
-        var read = new ArchiveRead(log, after, request.MaxBytes, applied, effects.Sender);
-        effects.Spawn(Props.Create(() => new ArchiveReadActor(settings, read)).On(settings.Dispatcher), $"archive-{++_reads}");
+        var read = new ArchiveRead(log, after, request.MaxBytes, applied, output.Sender);
+        output.Spawn(Props.Create(() => new ArchiveReadActor(settings, read)).On(settings.Dispatcher), $"archive-{++_reads}");
     }
 
     private static uint HashOf(ServerBuild? build) => (uint)Capabilities.Hash(Encoding.UTF8.GetBytes($"{build?.Build}"));

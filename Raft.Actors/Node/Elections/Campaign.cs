@@ -1,5 +1,5 @@
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Elections;
@@ -7,13 +7,13 @@ namespace Raft.Actors.Node.Elections;
 /// <summary>
 /// Runs this server's elections and pre-votes: sends the vote requests, tallies the responses and owns the election timer.
 /// </summary>
-internal sealed class Campaign(NodeState state, NodeEffects effects)
+internal sealed class Campaign(NodeState state, NodeOutput output)
 {
     // A vote waits for the write in flight, and then for its own.
     private const int WritesPerVote = 2;
     private const int MaxDoublings = 16;
 
-    private readonly ResponseEndpoint _responseEndpoint = new(state, effects);
+    private readonly ResponseEndpoint _responseEndpoint = new(state, output);
     private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
     private long? _awaitedWrite;
@@ -51,7 +51,7 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
         {
             if (server.Suffrage == Suffrage.Voter && server.Id != state.Self && server.Id != leader)
             {
-                effects.Resolve(server).Tell(createMessage(server.Id), sender);
+                output.Resolve(server).Tell(createMessage(server.Id), sender);
             }
         }
     }
@@ -61,7 +61,7 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
     /// <summary>Counts a response, unless the voter has lost its journal, and so may have voted twice.</summary>
     public void RecordVote(PeerHeader voter, bool granted)
     {
-        if (JournalIdentityCheck.CountsTowardQuorum(state, effects, voter))
+        if (JournalIdentityCheck.CountsTowardQuorum(state, output, voter))
         {
             _ballot.Record(voter.From, granted);
         }
@@ -146,5 +146,5 @@ internal sealed class Campaign(NodeState state, NodeEffects effects)
         return state.LimitWriteTime(estimate);
     }
 
-    private void ScheduleTick(TimeSpan wait) => effects.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
+    private void ScheduleTick(TimeSpan wait) => output.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
 }

@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Elections;
@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Elections;
 /// election out, which is always safe: it is as if its timeout had been longer.
 /// </summary>
 internal sealed class CampaignPolicy(
-    NodeState state, NodeEffects effects, LocalHealth health, Campaign campaign, ElectionRateLimiter? limiter)
+    NodeState state, NodeOutput output, LocalHealth health, Campaign campaign, ElectionRateLimiter? limiter)
 {
     // A leader that was lost within this many heartbeat timeouts indicates overload, which more elections would prolong.
     private const int StableLeaderTimeouts = 2;
@@ -77,7 +77,7 @@ internal sealed class CampaignPolicy(
 
         if (limiter.ShouldLog(state.Now))
         {
-            effects.Logger.Info(
+            output.Logger.Info(
                 "{Server} postponed an election because the groups of this process reached their election rate limit; its "
                     + "timer was {LagMilliseconds} ms late (docs/operations/troubleshooting.md, Log messages)",
                 state.Name, (long)campaign.TimerLag.TotalMilliseconds);

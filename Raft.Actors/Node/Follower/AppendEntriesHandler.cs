@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Storage.Log;
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Follower;
 /// durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
 internal sealed class AppendEntriesHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
+    NodeState state, NodeOutput output, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
 
@@ -31,9 +31,9 @@ internal sealed class AppendEntriesHandler(
         var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
         {
-            if (effects.ShouldLog(append.Header.From, "mismatch"))
+            if (output.ShouldLog(append.Header.From, "mismatch"))
             {
-                effects.Logger.Info(
+                output.Logger.Info(
                     "{Server} rejected entries after {Index}/{Term} from {Leader}: its log lacks that entry, and ends at "
                     + "{LastIndex}/{LastTerm}",
                     state.Name, append.PrevLogIndex, append.PrevLogTerm, append.Header.From, state.Log.LastIndex,
@@ -74,7 +74,7 @@ internal sealed class AppendEntriesHandler(
         {
             var last = state.Log.LastIndex;
             state.Truncate(first);
-            effects.Logger.Info(
+            output.Logger.Info(
                 "{Server} replaced uncommitted entries {FirstIndex} to {LastIndex} with the leader's", state.Name, first, last);
         }
 
@@ -119,9 +119,9 @@ internal sealed class AppendEntriesHandler(
     /// </summary>
     private void DropEntries(AppendEntries append, int knownEntries)
     {
-        if (effects.ShouldLog(append.Header.From, "full"))
+        if (output.ShouldLog(append.Header.From, "full"))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} stopped accepting entries: its log has {Bytes} bytes, and there is no new snapshot to compact it",
                 state.Name, state.Log.Bytes);
         }
@@ -155,12 +155,12 @@ internal sealed class AppendEntriesHandler(
         }
 
         var write = state.Journal.AwaitedWrite;
-        if (write > 0 && _latestAcknowledgement?.TryMerge(write, effects.Sender, append, match.MatchIndex, commitIndex) == true)
+        if (write > 0 && _latestAcknowledgement?.TryMerge(write, output.Sender, append, match.MatchIndex, commitIndex) == true)
         {
             return;
         }
 
-        var acknowledgement = new PendingAcknowledgement(write, effects.Sender, append, match.MatchIndex, commitIndex);
+        var acknowledgement = new PendingAcknowledgement(write, output.Sender, append, match.MatchIndex, commitIndex);
         _latestAcknowledgement = acknowledgement;
         state.Journal.WhenDurable(() =>
         {
@@ -169,14 +169,14 @@ internal sealed class AppendEntriesHandler(
                 var sequence = acknowledgement.Sequence;
                 var matchIndex = acknowledgement.MatchIndex;
                 var response = CreateResponse(append, sequence, success: true, matchIndex, conflictTerm: 0, conflictIndex: 0);
-                effects.Tell(acknowledgement.Leader, response);
+                output.Tell(acknowledgement.Leader, response);
                 state.CommitUpTo(acknowledgement.CommitIndex);
             }
         });
     }
 
     /// <summary>Rejects an AppendEntries request. A rejection does not have to wait for the journal.</summary>
-    public void Reject(AppendEntries append, LogMatch match) => effects.Reply(
+    public void Reject(AppendEntries append, LogMatch match) => output.Reply(
         CreateResponse(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
 
     private AppendEntriesResponse CreateResponse(

@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Follower;
 /// enough.
 /// </summary>
 internal sealed class FollowerReadHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, QueryDispatcher queries,
+    NodeState state, NodeOutput output, StateMachineProxy machine, LocalHealth health, QueryDispatcher queries,
     long firstSequence)
 {
     // Sequence numbers start at a random value, so that a read index response cannot be forged.
@@ -42,13 +42,13 @@ internal sealed class FollowerReadHandler(
         if (health.NotServingReason is { } reason)
         {
             // Reject immediately: recovering the state has no time bound, and another server can serve the read.
-            effects.Reply(new Unavailable(reason));
+            output.Reply(new Unavailable(reason));
             return;
         }
 
         if (health.StateMachine.IsBlockedAlone(state.Settings.MaxLag))
         {
-            effects.Reply(new Unavailable(health.LagReason ?? "its state machine was blocked"));
+            output.Reply(new Unavailable(health.LagReason ?? "its state machine was blocked"));
             return;
         }
 
@@ -75,7 +75,7 @@ internal sealed class FollowerReadHandler(
     {
         if (health.NotServingReason is { } reason)
         {
-            effects.Tell(read.Client, new Unavailable(reason));
+            output.Tell(read.Client, new Unavailable(reason));
         }
         else
         {
@@ -83,7 +83,7 @@ internal sealed class FollowerReadHandler(
         }
     }
 
-    private PendingRead NewRead(Read read) => PendingRead.Of(read, effects.Sender, state.Now, state.Settings.Reads);
+    private PendingRead NewRead(Read read) => PendingRead.Of(read, output.Sender, state.Now, state.Settings.Reads);
 
     private void OnBoundedRead(PendingRead read)
     {
@@ -102,7 +102,7 @@ internal sealed class FollowerReadHandler(
         }
         else
         {
-            effects.Tell(read.Client, new TooStale(Staleness, bound));
+            output.Tell(read.Client, new TooStale(Staleness, bound));
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class FollowerReadHandler(
         }
         else
         {
-            effects.Tell(read.Client, new NotLeader(default, null));
+            output.Tell(read.Client, new NotLeader(default, null));
         }
     }
 
@@ -122,14 +122,14 @@ internal sealed class FollowerReadHandler(
     {
         if (!state.Settings.Admission.HasRoomForRead(_reads.Count, RequestRules.SizeOf(read.Query)))
         {
-            effects.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
+            output.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
             return;
         }
 
         _reads.Add(read);
-        if (!effects.Timers.IsTimerActive(NodeTick.Reads))
+        if (!output.Timers.IsTimerActive(NodeTick.Reads))
         {
-            effects.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, state.Settings.HeartbeatInterval);
+            output.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, state.Settings.HeartbeatInterval);
         }
     }
 
@@ -142,7 +142,7 @@ internal sealed class FollowerReadHandler(
         if (state.Leader.Id != state.Self && _reads.IsDue(now, state.Settings.HeartbeatTimeout / 2)
             && state.KnownLeader is { } leader)
         {
-            effects.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.RecordRequest(now)));
+            output.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.RecordRequest(now)));
         }
     }
 
@@ -182,12 +182,12 @@ internal sealed class FollowerReadHandler(
         var now = state.Now;
         foreach (var read in _reads.TakeWhere(read => read.Deadline <= now))
         {
-            effects.Tell(read.Client, new ReadTimedOut(now - read.Since));
+            output.Tell(read.Client, new ReadTimedOut(now - read.Since));
         }
 
         if (_reads.Count == 0)
         {
-            effects.Timers.Cancel(NodeTick.Reads);
+            output.Timers.Cancel(NodeTick.Reads);
         }
     }
 
@@ -201,7 +201,7 @@ internal sealed class FollowerReadHandler(
     {
         foreach (var read in TakeAll())
         {
-            effects.Tell(read.Client, reason);
+            output.Tell(read.Client, reason);
         }
     }
 }

@@ -1,13 +1,13 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Follower;
 
 /// <summary>The receiver side of heartbeats. The leader and its follower also use them to exchange their health.</summary>
 internal sealed class HeartbeatHandler(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, Func<int> countUnreachablePeers)
+    NodeState state, NodeOutput output, StateMachineProxy machine, LocalHealth health, Func<int> countUnreachablePeers)
 {
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
@@ -27,7 +27,7 @@ internal sealed class HeartbeatHandler(
         health.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {
-            RespondToHeartbeat(effects.Sender, heartbeat);
+            RespondToHeartbeat(output.Sender, heartbeat);
             return;
         }
 
@@ -36,7 +36,7 @@ internal sealed class HeartbeatHandler(
             state.Journal.WhenDurable(RespondToHeldHeartbeat);
         }
 
-        _heldHeartbeat = (effects.Sender, heartbeat);
+        _heldHeartbeat = (output.Sender, heartbeat);
     }
 
     private void RespondToHeldHeartbeat()
@@ -55,7 +55,7 @@ internal sealed class HeartbeatHandler(
     {
         var capabilities = machine.Version.Capabilities;
         var report = heartbeat.KnownReport is null ? null : health.Integrity.Report;
-        effects.Tell(leader, new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
+        output.Tell(leader, new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
         {
             CapabilitiesDigest = capabilities.Digest,
             Capabilities = heartbeat.KnownCapabilities == capabilities.Digest ? null : capabilities,

@@ -1,6 +1,6 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Settings;
 
@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Follower;
 /// because it, unlike the client, notices when the leader is gone. An idempotent request is then forwarded to the next
 /// leader. Any other request fails promptly with an unknown outcome.
 /// </summary>
-internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
+internal sealed class RequestForwarder(NodeState state, NodeOutput output)
 {
     // The number of election timeouts that a request waits for a new leader.
     private const int MaxElectionTimeouts = 5;
@@ -52,7 +52,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
                 Forward(request, leader);
                 return true;
             case ForwardingMode.Untracked:
-                effects.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), effects.Sender);
+                output.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), output.Sender);
                 return true;
             default:
                 return false;
@@ -66,7 +66,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
         if (_pending.Count >= limits.MaxCommandsInFlight || (_pending.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
             // Reject the request here, because the leader would be at its in-flight limit too.
-            effects.Reply(new Overloaded(_pending.Count, RetryAfter));
+            output.Reply(new Overloaded(_pending.Count, RetryAfter));
             return;
         }
 
@@ -74,10 +74,10 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
         {
             _lastObserved = (state.Term, true);
             _isEarlyCheckScheduled = false;
-            effects.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
+            output.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
         }
 
-        var pending = new PendingForward(++_lastNumber, request, effects.Sender, state.Now);
+        var pending = new PendingForward(++_lastNumber, request, output.Sender, state.Now);
         _pending.Add(pending.Number, pending);
         _bytes += size;
         Send(pending, leader);
@@ -96,7 +96,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
         else if (Remove(pending))
         {
             // Keep the leader as the sender, so that the client learns where to send its next request.
-            pending.Client.Tell(response, effects.Sender);
+            pending.Client.Tell(response, output.Sender);
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
         if (!_isEarlyCheckScheduled && _pending.Count > 0)
         {
             _isEarlyCheckScheduled = true;
-            effects.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, state.Settings.HeartbeatTimeout / 2);
+            output.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, state.Settings.HeartbeatTimeout / 2);
         }
     }
 
@@ -177,7 +177,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
 
         if (_pending.Count > 0)
         {
-            effects.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, timeout);
+            output.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, timeout);
         }
     }
 
@@ -231,9 +231,9 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
             }
         }
 
-        if (!effects.Timers.IsTimerActive(NodeTick.ForwardingReset))
+        if (!output.Timers.IsTimerActive(NodeTick.ForwardingReset))
         {
-            effects.Timers.StartSingleTimer(
+            output.Timers.StartSingleTimer(
                 NodeTick.ForwardingReset, NodeTick.ForwardingReset, state.Settings.HeartbeatTimeout / 4);
         }
     }
@@ -249,19 +249,19 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
     private void Send(PendingForward pending, Server leader)
     {
         pending.ReplyTo?.Close();
-        var client = ResponseRef.GetClientPath(effects.Self, ProposalSender.NameOf(pending.Client));
-        pending.ReplyTo = new ResponseRef(effects.Self, pending, client);
+        var client = ResponseRef.GetClientPath(output.Self, ProposalSender.NameOf(pending.Client));
+        pending.ReplyTo = new ResponseRef(output.Self, pending, client);
         pending.Leader = leader.Id;
         pending.Term = state.Term;
         pending.Attempts++;
         if (leader.Id == state.Self)
         {
-            effects.Self.Tell(pending.Request, pending.ReplyTo);
+            output.Self.Tell(pending.Request, pending.ReplyTo);
         }
         else
         {
             var forwarded = new ForwardedRequest(state.HeaderTo(leader.Id), pending.Request) { Position = PositionOf(pending) };
-            effects.Resolve(leader).Tell(forwarded, pending.ReplyTo);
+            output.Resolve(leader).Tell(forwarded, pending.ReplyTo);
         }
     }
 
@@ -281,7 +281,7 @@ internal sealed class RequestForwarder(NodeState state, NodeEffects effects)
     {
         if (Remove(pending))
         {
-            effects.Tell(pending.Client, response);
+            output.Tell(pending.Client, response);
         }
     }
 

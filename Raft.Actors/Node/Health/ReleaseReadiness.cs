@@ -1,5 +1,5 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
@@ -15,7 +15,7 @@ namespace Raft.Actors.Node.Health;
 /// release that has served before is always admitted.
 /// </para>
 /// </summary>
-internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, StateMachineProxy machine)
+internal sealed class ReleaseReadiness(NodeState state, NodeOutput output, StateMachineProxy machine)
 {
     private long _fewestFindings;
     private bool _hasBegunCheck;
@@ -84,7 +84,7 @@ internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, Sta
         if (hasEarlierTerms && (state.Role == RaftRole.Leader || machine.Lag.IsMeasured))
         {
             _hasBegunCheck = true;
-            effects.TellStateMachine(new BeginDataCheck());
+            output.TellStateMachine(new BeginDataCheck());
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, Sta
         if (!_hasReportedAdmission && machine.Profile.HasTransactions && IsAdmitted)
         {
             _hasReportedAdmission = true;
-            effects.TellStateMachine(new ReleaseAdmitted());
+            output.TellStateMachine(new ReleaseAdmitted());
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class ReleaseReadiness(NodeState state, NodeEffects effects, Sta
         if (isThrottled != _isBackgroundWorkThrottled)
         {
             _isBackgroundWorkThrottled = isThrottled;
-            effects.TellStateMachine(new ThrottleBackgroundWork(isThrottled));
+            output.TellStateMachine(new ThrottleBackgroundWork(isThrottled));
         }
     }
 

@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Identity;
 /// voter to confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once
 /// it has all votes, the coordinator derives the group's identity and writes the first entry.
 /// </summary>
-internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
+internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
 {
     private const long BootstrapTerm = TermLimits.BootstrapTerm;
     private const long FirstEntry = 1;
@@ -20,7 +20,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     private static readonly TimeSpan WarnAfter = BriefAbsenceFilter.GracePeriod;
 
     private readonly Dictionary<ServerId, JournalIdentity> _votes = [];
-    private readonly ResponseEndpoint _responseEndpoint = new(state, effects);
+    private readonly ResponseEndpoint _responseEndpoint = new(state, output);
     private Configuration _planned = Configuration.Empty;
     private IActorRef? _client;
     private TimeSpan _startedAt;
@@ -49,14 +49,14 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     {
         if (GetBootstrapRejection(request.Configuration) is { } reason)
         {
-            effects.Reply(new ConfigurationRefused(reason));
+            output.Reply(new ConfigurationRefused(reason));
             return;
         }
 
-        if (!effects.Sender.Equals(_client))
+        if (!output.Sender.Equals(_client))
         {
             RespondToClient(new ConfigurationRefused("the request was superseded by another bootstrap request"));
-            _client = effects.Sender;
+            _client = output.Sender;
         }
 
         Start(request.Configuration);
@@ -67,7 +67,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     {
         if (_client is { } client)
         {
-            effects.Tell(client, response);
+            output.Tell(client, response);
         }
 
         _client = null;
@@ -155,7 +155,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
         if (_planned.IsEmpty)
         {
             _startedAt = state.Now;
-            effects.Timers.StartPeriodicTimer(NodeTick.Bootstrap, NodeTick.Bootstrap, state.Settings.HeartbeatTimeout / 4);
+            output.Timers.StartPeriodicTimer(NodeTick.Bootstrap, NodeTick.Bootstrap, state.Settings.HeartbeatTimeout / 4);
         }
 
         _planned = configuration;
@@ -167,7 +167,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     {
         if (!IsEmpty || _planned.IsEmpty)
         {
-            effects.Timers.Cancel(NodeTick.Bootstrap);
+            output.Timers.Cancel(NodeTick.Bootstrap);
         }
         else if (CoordinatorOf(_planned) == state.Self)
         {
@@ -177,7 +177,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
         else if (_client is not null && _planned.Find(CoordinatorOf(_planned)) is { } coordinator)
         {
             // An operator sent the request to this server, so the coordinator may not know of it yet.
-            effects.Tell(coordinator, new RequestBootstrap(state.HeaderTo(coordinator.Id, BootstrapTerm), _planned));
+            output.Tell(coordinator, new RequestBootstrap(state.HeaderTo(coordinator.Id, BootstrapTerm), _planned));
         }
     }
 
@@ -229,12 +229,12 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
         foreach (var voter in missing)
         {
             var request = new RequestBootstrapVote(state.HeaderTo(voter, BootstrapTerm), _planned);
-            effects.Resolve(_planned.Find(voter)!).Tell(request, replyTo);
+            output.Resolve(_planned.Find(voter)!).Tell(request, replyTo);
         }
 
-        if (missing.Length > 0 && state.Now - _startedAt >= WarnAfter && effects.ShouldLog(missing[0], "bootstrap vote"))
+        if (missing.Length > 0 && state.Now - _startedAt >= WarnAfter && output.ShouldLog(missing[0], "bootstrap vote"))
         {
-            effects.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, PendingReason);
+            output.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, PendingReason);
         }
     }
 
@@ -275,7 +275,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
         var header = state.HeaderTo(coordinator);
         if (GetVoteRejection(coordinator, request.Configuration) is { } reason)
         {
-            effects.Reply(new BootstrapVoteResponse(header, reason));
+            output.Reply(new BootstrapVoteResponse(header, reason));
             return;
         }
 
@@ -287,15 +287,15 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
 
         if (state.VotedFor.IsNone)
         {
-            effects.Logger.Info(
+            output.Logger.Info(
                 "{Server} voted for {Coordinator} to bootstrap with configuration {Configuration}",
                 state.Name, coordinator, request.Configuration);
         }
 
         CastVote(coordinator);
-        var sender = effects.Sender;
+        var sender = output.Sender;
         var vote = new BootstrapVoteResponse(header, Refusal: null) { IsLogArchived = state.Settings.IsLogArchived };
-        state.Journal.WhenDurable(() => effects.Tell(sender, vote), key: (nameof(RequestBootstrapVote), sender));
+        state.Journal.WhenDurable(() => output.Tell(sender, vote), key: (nameof(RequestBootstrapVote), sender));
     }
 
     /// <summary>Records a server's response to this coordinator's vote request.</summary>
@@ -365,7 +365,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
             var others = configuration.Servers.Where(server => server.Suffrage == Suffrage.Voter && server.Id != state.Self);
             foreach (var server in others)
             {
-                effects.Tell(server, new BootstrapEntryWritten(state.HeaderTo(server.Id, BootstrapTerm), configuration));
+                output.Tell(server, new BootstrapEntryWritten(state.HeaderTo(server.Id, BootstrapTerm), configuration));
             }
         });
     }
@@ -382,7 +382,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
 
     private void WriteFirstEntry(Configuration configuration)
     {
-        effects.Logger.Info(
+        output.Logger.Info(
             "{Server} bootstrapped group {GroupIdentity} with configuration {Configuration}",
             state.Name, configuration.Identity, configuration);
         state.Identity.Join(configuration.Identity);
@@ -408,7 +408,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     private void Complete()
     {
         _isComplete = true;
-        effects.Timers.Cancel(NodeTick.Bootstrap);
+        output.Timers.Cancel(NodeTick.Bootstrap);
         _responseEndpoint.Close();
         var (index, configuration) = state.Configurations.At(Math.Max(FirstEntry, state.Log.BaseIndex));
 
@@ -427,14 +427,14 @@ internal sealed class GroupBootstrapper(NodeState state, NodeEffects effects)
     {
         if (GetVoteRejection(request.Coordinator, request.Configuration) is { } reason)
         {
-            effects.Reply(new ConfigurationRefused(reason));
+            output.Reply(new ConfigurationRefused(reason));
             return;
         }
 
         CastVote(request.Coordinator);
-        var client = effects.Sender;
+        var client = output.Sender;
         state.Journal.WhenDurable(
-            () => effects.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator)),
+            () => output.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator)),
             key: (nameof(DiscoveryVoteRequest), client));
     }
 }

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Identity;
@@ -13,7 +13,7 @@ internal static class JournalIdentityCheck
     /// <summary>
     /// Returns whether a peer's message counts toward a quorum, and logs a warning if the peer's journal has changed.
     /// </summary>
-    public static bool CountsTowardQuorum(NodeState state, NodeEffects effects, PeerHeader header)
+    public static bool CountsTowardQuorum(NodeState state, NodeOutput output, PeerHeader header)
     {
         var configuration = state.Configuration;
         if (configuration.MatchesJournal(header.From, header.Journal))
@@ -22,9 +22,9 @@ internal static class JournalIdentityCheck
         }
 
         // A server that was just removed may still respond. It has lost nothing, so there is no warning.
-        if (configuration.Contains(header.From) && effects.ShouldLog(header.From, "journal"))
+        if (configuration.Contains(header.From) && output.ShouldLog(header.From, "journal"))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} does not count {Peer} toward a quorum: its journal is {Journal}, but the configuration records "
                 + "{ExpectedJournal}. Has it lost its disk? It votes again once a leader has caught it up. If a majority of "
                 + "the voters lost their disks, no leader can be elected until you recover one of the others "

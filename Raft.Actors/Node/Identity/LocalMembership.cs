@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Membership;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Identity;
@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Identity;
 /// Tracks whether this server is a member of its group, and warns when its settings no longer match the group's
 /// configuration.
 /// </summary>
-internal sealed class LocalMembership(NodeState state, NodeEffects effects)
+internal sealed class LocalMembership(NodeState state, NodeOutput output)
 {
     private bool _wasMember;
     private long? _unreportedRemoval;
@@ -36,7 +36,7 @@ internal sealed class LocalMembership(NodeState state, NodeEffects effects)
     /// <summary>Handles a newly committed configuration.</summary>
     public void OnCommitted(long index, Configuration configuration)
     {
-        effects.Logger.Info(
+        output.Logger.Info(
             "{Server} learned that the configuration at index {Index} is committed: {Configuration}",
             state.Name, index, configuration);
         WarnIfServerListIsStale(configuration);
@@ -56,7 +56,7 @@ internal sealed class LocalMembership(NodeState state, NodeEffects effects)
         if (_unreportedRemoval is { } index && !state.Configuration.Contains(state.Self))
         {
             _unreportedRemoval = null;
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} was removed from its group by entry {Index}: stop it, or add it again", state.Name, index);
         }
     }
@@ -71,7 +71,7 @@ internal sealed class LocalMembership(NodeState state, NodeEffects effects)
         if (SingleServerBootstrap.FindCause(state.Settings) is { } setting
             && state.Configuration.Servers.Any(server => server.Id != state.Self))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} belongs to a group ({Configuration}), but {Setting}: if it lost its disk, it would bootstrap a "
                 + "second group by itself. List the other servers too, or leave the list empty, and restart it; it keeps its "
                 + "data",
@@ -89,7 +89,7 @@ internal sealed class LocalMembership(NodeState state, NodeEffects effects)
         if (!_hasWarnedOfStaleList && !listed.IsEmpty && configuration.Contains(state.Self) && !listed.Any(configuration.IsVoter))
         {
             _hasWarnedOfStaleList = true;
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server}: raft.servers lists the voters {ListedVoters}, but the group's voters are {Voters}. If the listed "
                 + "servers lost their disks, they would bootstrap a second group. List the current voters on every server, or "
                 + "leave the list empty",

@@ -1,11 +1,11 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.LeadershipTransfers;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Membership;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.Replication;
@@ -17,7 +17,7 @@ namespace Raft.Actors.Node.Leader;
 /// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
-    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers,
+    NodeState state, NodeOutput output, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, AdmissionController admission, CommandTypeValidator types,
     ReplicaIntegrity integrity)
 {
@@ -73,12 +73,12 @@ internal sealed class ConfigurationChanges(
     {
         if (leadershipTransfer.IsInProgress)
         {
-            effects.Reply(leadershipTransfer.RejectionForNewRequests());
+            output.Reply(leadershipTransfer.RejectionForNewRequests());
             return;
         }
 
         CancelIfSupersededBy(request);
-        Begin(request, effects.Sender, hasWaited: false);
+        Begin(request, output.Sender, hasWaited: false);
     }
 
     /// <summary>Ends the wait for a restore, unless another change is in the way. The client then repeats its request.</summary>
@@ -91,13 +91,13 @@ internal sealed class ConfigurationChanges(
         }
 
         var history = state.Configurations;
-        effects.Reply(new ConfigurationInfo(history.LatestIndex, state.Configuration, history.IsLatestCommitted));
+        output.Reply(new ConfigurationInfo(history.LatestIndex, state.Configuration, history.IsLatestCommitted));
     }
 
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {
-        effects.Logger.Info(
+        output.Logger.Info(
             "{Server} appended a configuration change at index {Index}: {Configuration}",
             state.Name, state.Log.LastIndex + 1, next);
         if (_change is { } change)
@@ -171,7 +171,7 @@ internal sealed class ConfigurationChanges(
         }
         else if (IsCaughtUp() && (change.DelayReason = CheckPromotion(server, change)) is null)
         {
-            effects.Logger.Info(
+            output.Logger.Info(
                 "{Server} promoted {Follower} to voter after {Rounds} catch-up rounds", state.Name, server, catchUp.Rounds);
             change.CatchUp = null;
             Append(ConfigurationRules.Promote(state.Configuration, server, progress!.Journal)!);
@@ -200,7 +200,7 @@ internal sealed class ConfigurationChanges(
     /// </summary>
     public void OnServerProbed(ServerProbed probed)
     {
-        if (_change is not { Probe: { } probe } change || !probe.Equals(effects.Sender))
+        if (_change is not { Probe: { } probe } change || !probe.Equals(output.Sender))
         {
             return;
         }
@@ -213,7 +213,7 @@ internal sealed class ConfigurationChanges(
         {
             var address = change.Request is AddVoter voter ? voter.Address : ((AddNonvoter)change.Request).Address;
             var server = change.Request.Server;
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} rejected a configuration change: no response at {Address} from server "
                     + "{Target}", state.Name, address, server);
             var waited = state.Settings.Membership.ResponseTimeout.TotalSeconds;
@@ -318,7 +318,7 @@ internal sealed class ConfigurationChanges(
     {
         if ((BlockedReason ?? CheckSoloBootstrap(request)) is { } reason)
         {
-            effects.Tell(client, new ConfigurationRefused(reason));
+            output.Tell(client, new ConfigurationRefused(reason));
             return;
         }
 
@@ -328,13 +328,13 @@ internal sealed class ConfigurationChanges(
         var risk = step.Next is { } result ? CheckQuorumHealth(request, result) ?? CheckLastState(request, result) : null;
         if ((step.Refusal ?? risk) is { } refusal)
         {
-            effects.Tell(client, new ConfigurationRefused(refusal) { IsRedundant = step.IsRedundant });
+            output.Tell(client, new ConfigurationRefused(refusal) { IsRedundant = step.IsRedundant });
             return;
         }
 
         if (step is { Next: null, Promotes: false })
         {
-            effects.Tell(client, new ConfigurationChanged(latestIndex, configuration));
+            output.Tell(client, new ConfigurationChanged(latestIndex, configuration));
             return;
         }
 
@@ -451,13 +451,13 @@ internal sealed class ConfigurationChanges(
         var probe = Props.Create(() => new ProbeActor(link, interval, timeout));
         _change = new PendingChange(request, client)
         {
-            Probe = effects.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),
+            Probe = output.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),
         };
     }
 
     private void CancelProbe(PendingChange change, IRaftReply response)
     {
-        effects.Stop(change.Probe!);
+        output.Stop(change.Probe!);
         Complete(response);
     }
 
@@ -501,7 +501,7 @@ internal sealed class ConfigurationChanges(
     {
         if (_change is { } change)
         {
-            effects.Tell(change.Client, response);
+            output.Tell(change.Client, response);
         }
 
         _change = null;

@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.LeadershipTransfers;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leader;
 /// write to the log. The state machine receives all entries up to the commit index before a query, so the query sees them.
 /// </summary>
 internal sealed class LeaderReads(
-    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers,
+    NodeState state, NodeOutput output, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, QueryDispatcher queries)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
@@ -74,7 +74,7 @@ internal sealed class LeaderReads(
     {
         if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
         {
-            EnqueueForConfirmation(new PendingRead(null, effects.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
+            EnqueueForConfirmation(new PendingRead(null, output.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
             {
                 ReadIndexRequest = request,
             });
@@ -86,7 +86,7 @@ internal sealed class LeaderReads(
     {
         if (!state.Settings.Admission.HasRoomForRead(_waiting.Count, RequestRules.SizeOf(read.Query)))
         {
-            effects.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
+            output.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
             return;
         }
 
@@ -150,7 +150,7 @@ internal sealed class LeaderReads(
     {
         if (read.ReadIndexRequest is null)
         {
-            effects.Tell(read.Client, reason);
+            output.Tell(read.Client, reason);
         }
     }
 }

@@ -1,10 +1,10 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader.Administration;
 using Raft.Actors.Node.Leader.LeadershipTransfers;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -18,7 +18,7 @@ namespace Raft.Actors.Node.Leader;
 internal sealed partial class LeaderRole
 {
     private readonly NodeState _state;
-    private readonly NodeEffects _effects;
+    private readonly NodeOutput _output;
     private readonly ProposalQueue _proposals;
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly StateMachineProxy _machine;
@@ -35,12 +35,12 @@ internal sealed partial class LeaderRole
     /// Creates the role for a newly elected leader. The next log entry will be the first of the leader's term.
     /// </summary>
     public LeaderRole(
-        NodeState state, NodeEffects effects, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
+        NodeState state, NodeOutput output, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
         RestoreRequests restores, StateMachineProxy machine, LocalHealth health, RetainedSnapshots retained,
         SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
     {
         _state = state;
-        _effects = effects;
+        _output = output;
         _proposals = proposals;
         _leadershipTransfer = leadershipTransfer;
         _restores = restores;
@@ -50,29 +50,29 @@ internal sealed partial class LeaderRole
         _forwarded = new ForwardedCommands(state.Term);
         _lastTick = state.Now;
         var integrity = health.Integrity;
-        Followers = new Followers(state, effects, _leadership, new(integrity.IsTrusted, machine.LastApplied));
-        var queries = new QueryDispatcher(state, effects, machine.Shared.Queries);
-        Reads = new LeaderReads(state, effects, _leadership, Followers, leadershipTransfer, queries);
-        _versionGate = new CommandVersionGate(state, effects, machine, health.Release, Followers);
-        var reader = new LogReader(state.Settings, effects.Self, (props, name) => effects.Spawn(props, $"{name}-{state.Term}"));
+        Followers = new Followers(state, output, _leadership, new(integrity.IsTrusted, machine.LastApplied));
+        var queries = new QueryDispatcher(state, output, machine.Shared.Queries);
+        Reads = new LeaderReads(state, output, _leadership, Followers, leadershipTransfer, queries);
+        _versionGate = new CommandVersionGate(state, output, machine, health.Release, Followers);
+        var reader = new LogReader(state.Settings, output.Self, (props, name) => output.Spawn(props, $"{name}-{state.Term}"));
         Types = new CommandTypeValidator(state, machine, Followers, reader);
         var disks = new DiskReserveGate(state, machine, _leadership, Followers);
-        _evaluation = new EvaluationQueue(state, effects, _leadership, proposals);
-        var validator = new ProposalValidator(state, effects, machine, Types, _versionGate, disks);
-        Admission = new AdmissionController(state, effects, machine, _leadership, proposals, validator, _evaluation, snapshots);
+        _evaluation = new EvaluationQueue(state, output, _leadership, proposals);
+        var validator = new ProposalValidator(state, output, machine, Types, _versionGate, disks);
+        Admission = new AdmissionController(state, output, machine, _leadership, proposals, validator, _evaluation, snapshots);
         Changes = new ConfigurationChanges(
-            state, effects, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
-        _suffrage = new SuffrageReconciler(state, effects, Followers, Changes);
-        Monitor = new FollowerMonitor(state, effects, machine, health.Release, _leadership, Followers, observations);
-        Clocks = new ClockComparison(state, effects, _leadership, Followers, machine.Shared.GroupClock);
-        Drain = new EffectDrain(state, effects, machine, health, leadershipTransfer);
+            state, output, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
+        _suffrage = new SuffrageReconciler(state, output, Followers, Changes);
+        Monitor = new FollowerMonitor(state, output, machine, health.Release, _leadership, Followers, observations);
+        Clocks = new ClockComparison(state, output, _leadership, Followers, machine.Shared.GroupClock);
+        Drain = new EffectDrain(state, output, machine, health, leadershipTransfer);
         TransferInitiator = new LeadershipTransferInitiator(
-            state, effects, machine, health, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
-        _skips = new SkipRequests(state, effects, machine, _leadership, Followers, Admission);
+            state, output, machine, health, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);
+        _skips = new SkipRequests(state, output, machine, _leadership, Followers, Admission);
         Checks = new ConsistencyChecks(
-            state, effects, machine, integrity, _leadership, Followers, leadershipTransfer, Admission, snapshots);
+            state, output, machine, integrity, _leadership, Followers, leadershipTransfer, Admission, snapshots);
         SnapshotTransfers = new SnapshotTransfers(
-            state, effects, integrity, _leadership, Followers, retained, snapshots, compaction, observations);
+            state, output, integrity, _leadership, Followers, retained, snapshots, compaction, observations);
     }
 
     /// <summary>The followers and their replication state.</summary>
@@ -123,7 +123,7 @@ internal sealed partial class LeaderRole
                 Admission.OnEvaluated(evaluated);
                 return true;
             case ForwardedRequest forwarded when _forwarded.OnArrived(forwarded) is { } overtaken:
-                Admission.Refuse(_effects.Sender, overtaken);
+                Admission.Refuse(_output.Sender, overtaken);
                 return true;
             case ForwardedRequest forwarded:
                 return TryHandle(forwarded.Request);
@@ -152,7 +152,7 @@ internal sealed partial class LeaderRole
     /// <summary>Applies reloaded settings, which may change the heartbeat interval.</summary>
     public void OnSettingsChanged()
     {
-        _leadership.StartTimer(_effects.Timers);
+        _leadership.StartTimer(_output.Timers);
         Followers.SetHeartbeatInterval();
     }
 
@@ -172,10 +172,10 @@ internal sealed partial class LeaderRole
             case SendState send when Checks.WasOutvoted(send.Link.Follower):
                 // The follower's state has diverged, but it may have missed the consistency check result. Send the full
                 // state, because an incremental transfer would leave the diverged rows in place.
-                _effects.TellStateMachine(send with { Request = send.Request with { Mark = default } });
+                _output.TellStateMachine(send with { Request = send.Request with { Mark = default } });
                 break;
             case SendState:
-                _effects.TellStateMachine(report);
+                _output.TellStateMachine(report);
                 break;
             case ServerProbed probed:
                 Changes.OnServerProbed(probed);

@@ -1,7 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leader;
@@ -28,7 +28,7 @@ internal sealed partial class LeaderRole
     /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
     public void Start(IReadOnlyList<PendingRead> pendingReads)
     {
-        _effects.Logger.Info(
+        _output.Logger.Info(
             "{Server} became the leader of term {Term}, starting at index {Index}",
             _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
@@ -40,7 +40,7 @@ internal sealed partial class LeaderRole
         Clocks.Compare();
         RenewDeliveryLease();
         Reads.TakeOver(pendingReads);
-        _leadership.StartTimer(_effects.Timers);
+        _leadership.StartTimer(_output.Timers);
     }
 
     /// <summary>Handles a client's request. Returns false if any server can serve it, as the node then does.</summary>
@@ -104,7 +104,7 @@ internal sealed partial class LeaderRole
         Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
         Clocks.OnHeartbeatAcknowledged(acknowledged);
         _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
-        if (JournalIdentityCheck.CountsTowardQuorum(_state, _effects, header))
+        if (JournalIdentityCheck.CountsTowardQuorum(_state, _output, header))
         {
             _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
             RenewDeliveryLease();
@@ -118,7 +118,7 @@ internal sealed partial class LeaderRole
         // A removed server cannot depose the leader, whatever its term.
         if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
-            _effects.Logger.Info(
+            _output.Logger.Info(
                 "{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
             StepDownTerm = seen.Term;
         }
@@ -138,7 +138,7 @@ internal sealed partial class LeaderRole
         _lastTick = now;
         if (_state.IsJournalStalled)
         {
-            _effects.Logger.Error(
+            _output.Logger.Error(
                 "{Server} stepped down: its journal has not responded for more than {Timeout}; check the disk or the database",
                 _state.Name, _state.Settings.Journal.StallTimeout);
             StepDownTerm = _state.Term;
@@ -146,7 +146,7 @@ internal sealed partial class LeaderRole
         else if (!_skippedQuorumCheck && _leadership.TimeSinceQuorumActivity > _state.Settings.LeaderLeaseTimeout)
         {
             // When all servers are stopped together, the leader outlasts its followers while it looks for a successor.
-            _effects.Logger.Log(
+            _output.Logger.Log(
                 _leadershipTransfer.IsShutdownRequested ? LogLevel.InfoLevel : LogLevel.WarningLevel, cause: null,
                 "{Server} stepped down in term {Term}: no response from a quorum for {Timeout} ms",
                 _state.Name, _state.Term, (long)_state.Settings.LeaderLeaseTimeout.TotalMilliseconds);
@@ -166,7 +166,7 @@ internal sealed partial class LeaderRole
     {
         if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
-            _effects.Logger.Info(
+            _output.Logger.Info(
                 "{Server} stepped down: it is no longer a voter ({Configuration})", _state.Name, _state.Configuration);
             TransferInitiator.SendTimeoutNowToBestVoter();
             StepDownTerm ??= _state.Term;
@@ -180,21 +180,21 @@ internal sealed partial class LeaderRole
     public void End()
     {
         var term = _leadership.Term;
-        _effects.Timers.Cancel(NodeTick.Leadership);
-        _effects.Timers.Cancel(NodeTick.EnqueueDeadline);
-        _effects.Timers.Cancel(NodeTick.Check);
+        _output.Timers.Cancel(NodeTick.Leadership);
+        _output.Timers.Cancel(NodeTick.EnqueueDeadline);
+        _output.Timers.Cancel(NodeTick.Check);
         _machine.Shared.DeliveryLease.Revoke();
         Followers.StopAll();
         Drain.Finish();
         foreach (var pending in _proposals.TakeUncommitted())
         {
-            _effects.Tell(pending.Client, new LeadershipLost(pending.Index, term));
+            _output.Tell(pending.Client, new LeadershipLost(pending.Index, term));
         }
 
         Changes.OnLeadershipLost();
         foreach (var client in _proposals.TakeWaiting())
         {
-            _effects.Tell(client, new NotLeader(default, null));
+            _output.Tell(client, new NotLeader(default, null));
         }
 
         Reads.RefuseAll(new LeadershipLost(0, term));
@@ -213,15 +213,15 @@ internal sealed partial class LeaderRole
 
         if (isEntry && _leadershipTransfer.IsInProgress)
         {
-            Admission.Refuse(_effects.Sender, _leadershipTransfer.RejectionForNewRequests());
+            Admission.Refuse(_output.Sender, _leadershipTransfer.RejectionForNewRequests());
         }
         else if ((isEntry || isRead) && _machine.StoppedReason is { } stopped && request is not SkipEntry)
         {
-            _effects.Reply(new Unavailable(stopped));
+            _output.Reply(new Unavailable(stopped));
         }
         else if (isRead && _state.Configuration.IsAwaitingRestore)
         {
-            _effects.Reply(new Unavailable(OpenGroup.Reason));
+            _output.Reply(new Unavailable(OpenGroup.Reason));
         }
         else
         {
@@ -239,11 +239,11 @@ internal sealed partial class LeaderRole
                 Admission.Propose(apply, isTimed);
                 break;
             case Read read:
-                Reads.OnRead(read, PendingRead.Of(read, _effects.Sender, _state.Now, _state.Settings.Reads));
+                Reads.OnRead(read, PendingRead.Of(read, _output.Sender, _state.Now, _state.Settings.Reads));
                 break;
             case VerifyLeader:
                 Reads.EnqueueForConfirmation(
-                    new PendingRead(null, _effects.Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout));
+                    new PendingRead(null, _output.Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout));
                 break;
             case ApplyBarrier barrier:
                 Admission.Propose(barrier);
@@ -276,7 +276,7 @@ internal sealed partial class LeaderRole
                 Checks.OnRequest(verify);
                 break;
             default:
-                _effects.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
+                _output.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
                 break;
         }
     }

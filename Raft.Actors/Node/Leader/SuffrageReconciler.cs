@@ -1,7 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Membership;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Leader;
@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Leader;
 /// Demotes a voter that has lost its journal (docs/internals/architecture.md, Identity), and resumes every promotion that the
 /// configuration records. It makes one configuration change at a time.
 /// </summary>
-internal sealed class SuffrageReconciler(NodeState state, NodeEffects effects, Followers followers, ConfigurationChanges changes)
+internal sealed class SuffrageReconciler(NodeState state, NodeOutput output, Followers followers, ConfigurationChanges changes)
 {
     private int _promotions;
 
@@ -50,9 +50,9 @@ internal sealed class SuffrageReconciler(NodeState state, NodeEffects effects, F
         follower.HasLostEntries = false;
         if (!state.Settings.Membership.ReplaceLostJournals)
         {
-            if (effects.ShouldLog(lost.Id, "lost journal"))
+            if (output.ShouldLog(lost.Id, "lost journal"))
             {
-                effects.Logger.Error(
+                output.Logger.Error(
                     "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
                     + "{Journal}. Its vote must not count: demote it, and add it as a voter again "
                     + "(raft.membership.replace-lost-journals = off)",
@@ -61,7 +61,7 @@ internal sealed class SuffrageReconciler(NodeState state, NodeEffects effects, F
         }
         else if (ConfigurationRules.DemoteAfterJournalLoss(state.Configuration, lost.Id) is { } next)
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
                 + "{Journal}. It is a nonvoter until it has caught up",
                 state.Name, lost.Id, lost.Journal, journal);

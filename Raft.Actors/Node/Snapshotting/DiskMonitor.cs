@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
@@ -8,7 +8,7 @@ namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>Measures the server's disk, and asks a state on disk to release space while it is down to its reserve.</summary>
 internal sealed class DiskMonitor(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase)
+    NodeState state, NodeOutput output, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase)
 {
     private static readonly TimeSpan ReleaseInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -36,7 +36,7 @@ internal sealed class DiskMonitor(
         if (now >= _warnAt)
         {
             _warnAt = now + WarningInterval;
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} reached its disk reserve: {FreeBytes} bytes are free, and {ReserveBytes} are reserved; delete data or "
                 + "enlarge the disk (docs/operations/troubleshooting.md, Disk full)",
                 state.Name, disk.FreeBytes, disk.ReserveBytes);
@@ -45,7 +45,7 @@ internal sealed class DiskMonitor(
         if (machine.Profile.IsDurable && now >= _releaseAt)
         {
             _releaseAt = now + ReleaseInterval;
-            effects.TellStateMachine(ReleaseSpace.Instance);
+            output.TellStateMachine(ReleaseSpace.Instance);
         }
     }
 }

@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Archiving;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// client takes one step, so nothing needs to survive a restart: the steps simply begin again.
 /// </summary>
 internal sealed class Erasure(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
+    NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
     SnapshotCoordinator snapshots, LogCompactor compaction, ArchiveSource archive, IReplicaFiles files,
     Func<IActorRef?> segmentJournal)
 {
@@ -42,20 +42,20 @@ internal sealed class Erasure(
     {
         if (!state.Settings.Snapshots.IsEnabled)
         {
-            effects.Reply(new InvalidRequest("its log is never compacted, because raft.snapshots.plugin = none"));
+            output.Reply(new InvalidRequest("its log is never compacted, because raft.snapshots.plugin = none"));
         }
         else if ((machine.UnavailableReason ?? integrity.Status.Problem) is { } problem)
         {
             // The log, an older snapshot or the quarantine may be needed for the repair.
-            effects.Reply(new ErasureProgress(problem));
+            output.Reply(new ErasureProgress(problem));
         }
         else if (request.Index > _stateErasedTo)
         {
-            effects.TellStateMachine(new EraseState(request.Index, effects.Sender));
+            output.TellStateMachine(new EraseState(request.Index, output.Sender));
         }
         else
         {
-            effects.Reply(new ErasureProgress(_pendingSeals > 0 ? "it is waiting for its journal" : ReplaceFiles()));
+            output.Reply(new ErasureProgress(_pendingSeals > 0 ? "it is waiting for its journal" : ReplaceFiles()));
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class Erasure(
     {
         if (segmentJournal() is { } journal)
         {
-            effects.Tell(journal, new SealSegment(Path: null));
+            output.Tell(journal, new SealSegment(Path: null));
         }
         else
         {

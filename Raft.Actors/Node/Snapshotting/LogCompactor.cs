@@ -1,7 +1,7 @@
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// from the journal in the background.
 /// </summary>
 internal sealed class LogCompactor(
-    NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine, ReplicaIntegrity integrity)
+    NodeState state, NodeOutput output, RetainedSnapshots retained, StateMachineProxy machine, ReplicaIntegrity integrity)
 {
     private readonly CompactionPlanner _planner = new(state.Settings.Snapshots.MaxEventsPerDelete);
     private bool _isDeleting;
@@ -108,7 +108,7 @@ internal sealed class LogCompactor(
         }
 
         _isDeleting = true;
-        effects.DeleteJournalTo(limit);
+        output.DeleteJournalTo(limit);
         return true;
     }
 
@@ -124,7 +124,7 @@ internal sealed class LogCompactor(
     public void OnDeleteFailed(DeleteMessagesFailure failed)
     {
         _isDeleting = false;
-        effects.Logger.Warning(
+        output.Logger.Warning(
             "{Server} failed to delete old journal events: {Reason}; it will retry after the next snapshot",
             state.Name, failed.Cause.Message);
     }
@@ -163,7 +163,7 @@ internal sealed class LogCompactor(
         if (!_isDeleting && _planner.NextDeleteTo(Math.Min(_compacted, state.Log.BaseIndex)) is { } sequenceNr)
         {
             _isDeleting = true;
-            effects.DeleteJournalTo(sequenceNr);
+            output.DeleteJournalTo(sequenceNr);
         }
     }
 }

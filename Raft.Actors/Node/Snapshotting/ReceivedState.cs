@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// of a state on disk is only a checkpoint, so the state machine fetches the state itself before that is installed.
 /// </summary>
 internal sealed class ReceivedState(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, StateMachineFaultHandler faults,
+    NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, StateMachineFaultHandler faults,
     SnapshotCoordinator snapshots, LocalMembership membership)
 {
     // The number of the latest checkpoint for which the state machine was told to fetch the leader's state.
@@ -52,7 +52,7 @@ internal sealed class ReceivedState(
     {
         if (snapshots.FindOrigin(stored.Snapshot) == SnapshotOrigin.Received && machine.Version.Supports(stored.Snapshot))
         {
-            effects.TellStateMachine(stored);
+            output.TellStateMachine(stored);
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class ReceivedState(
     public void BeginFetch(StoredSnapshot checkpoint, ServerId leader, IActorRef sender)
     {
         _fetchNumber = checkpoint.Number;
-        effects.TellStateMachine(new ReachCheckpoint(checkpoint, state.HeaderTo(leader), sender));
+        output.TellStateMachine(new ReachCheckpoint(checkpoint, state.HeaderTo(leader), sender));
     }
 
     public bool IsFetching(long snapshotNumber) => snapshotNumber == _fetchNumber;
@@ -79,7 +79,7 @@ internal sealed class ReceivedState(
             && (leader.From, leader.Term) == (chunk.Header.From, chunk.Header.Term))
         {
             _lastChunkAt = state.Now;
-            effects.TellStateMachine(chunk);
+            output.TellStateMachine(chunk);
         }
     }
 

@@ -1,12 +1,12 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>The complete snapshots that this server retains, and the store that holds them.</summary>
-internal sealed class RetainedSnapshots(NodeState state, NodeEffects effects)
+internal sealed class RetainedSnapshots(NodeState state, NodeOutput output)
 {
     /// <summary>The snapshot store; <c>ActorRefs.Nobody</c> if snapshots are off.</summary>
     public IActorRef Store { get; private set; } = ActorRefs.Nobody;
@@ -41,7 +41,7 @@ internal sealed class RetainedSnapshots(NodeState state, NodeEffects effects)
         var settings = state.Settings;
         var props = Props.Create(() => new Snapshotter(settings, store, hasThreads)).On(settings.StateMachineDispatcher);
         Store = store;
-        Snapshotter = effects.Spawn(props, "snapshots");
+        Snapshotter = output.Spawn(props, "snapshots");
     }
 
     /// <summary>Replays the allocation of a snapshot number from the journal.</summary>

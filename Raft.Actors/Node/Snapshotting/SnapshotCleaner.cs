@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
@@ -7,7 +7,7 @@ namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>Deletes, through the snapshotter, every snapshot that is not retained, in progress or being sent.</summary>
 internal sealed class SnapshotCleaner(
-    NodeState state, NodeEffects effects, RetainedSnapshots retained, SnapshotCoordinator snapshots)
+    NodeState state, NodeOutput output, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
     // The state at the last sweep: the highest snapshot number that it covered, and the snapshots that it kept.
     private long _highest;
@@ -27,7 +27,7 @@ internal sealed class SnapshotCleaner(
             _inUse = [.. InUse(followers)];
             _highest = retained.HighestNumber;
             _recorded = retained.Recorded;
-            effects.Tell(
+            output.Tell(
                 retained.Snapshotter,
                 new SweepSnapshots([.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));
         }

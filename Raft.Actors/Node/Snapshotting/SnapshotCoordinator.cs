@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// received at a time.
 /// </summary>
 internal sealed class SnapshotCoordinator(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
+    NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
     ObservationPublisher observations, EarlySnapshotLimiter? limiter = null)
 {
     private const string UpToDate = "nothing is new since the last one";
@@ -128,7 +128,7 @@ internal sealed class SnapshotCoordinator(
     {
         if (Checkpoint.Is(snapshot.Content))
         {
-            effects.TellStateMachine(new SyncCheckpoint(snapshot));
+            output.TellStateMachine(new SyncCheckpoint(snapshot));
         }
         else
         {
@@ -149,7 +149,7 @@ internal sealed class SnapshotCoordinator(
     {
         if (state.Settings.Snapshots.IsEnabled)
         {
-            effects.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _trial is null ? _policy.Tick : TrialTick);
+            output.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _trial is null ? _policy.Tick : TrialTick);
         }
     }
 
@@ -160,11 +160,11 @@ internal sealed class SnapshotCoordinator(
         var hasUnreportedEntries = machine.LastDispatched > retained.NewestIndex;
         if (GetRejection() is { } reason && !(reason == UpToDate && hasUnreportedEntries))
         {
-            effects.Reply(new SnapshotNotTaken(reason) { IsRedundant = reason == UpToDate });
+            output.Reply(new SnapshotNotTaken(reason) { IsRedundant = reason == UpToDate });
             return;
         }
 
-        _waitingClients.Add(effects.Sender);
+        _waitingClients.Add(output.Sender);
         BeginTaking();
     }
 
@@ -267,7 +267,7 @@ internal sealed class SnapshotCoordinator(
         {
             if (Pending is { IsStored: false } pending && pending.Number == number && state.Disk.Space?.FreeBytes < margin)
             {
-                effects.Logger.Warning(
+                output.Logger.Warning(
                     "{Server} abandoned a snapshot because less than {Margin} bytes were free; delete more data or enlarge the "
                     + "disk",
                     state.Name, margin);
@@ -369,7 +369,7 @@ internal sealed class SnapshotCoordinator(
             if (Pending?.Number == number)
             {
                 observations.PublishSnapshotProgress(SnapshotActivity.Taking, default, 0, 0, 0);
-                effects.TellStateMachine(new TakeView(number));
+                output.TellStateMachine(new TakeView(number));
             }
         });
     }
@@ -389,21 +389,21 @@ internal sealed class SnapshotCoordinator(
     {
         if (Pending?.Number != view.Number)
         {
-            view.Discard(effects.Logger);
+            view.Discard(output.Logger);
             return;
         }
 
         if (state.Log.Skips.SpansIndex(view.Index))
         {
-            view.Discard(effects.Logger);
+            view.Discard(output.Logger);
             OnFailed(view.Number, "an entry is being skipped");
             return;
         }
 
         _view = (state.Now, machine.Applied.ApplyTime);
         var (index, configuration) = state.Configurations.At(view.Index);
-        effects.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
-        effects.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
+        output.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
+        output.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
     }
 
     /// <summary>Records a complete snapshot in the journal, which makes it effective.</summary>
@@ -446,7 +446,7 @@ internal sealed class SnapshotCoordinator(
         var bytes = snapshot.Content.Bytes;
         PauseEarlySnapshots();
         machine.Replay.OnTaken(_view.ApplyTime, state.Now - _view.At, state.Now);
-        effects.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
+        output.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
         RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));
     }
@@ -459,7 +459,7 @@ internal sealed class SnapshotCoordinator(
             return;
         }
 
-        effects.Logger.Warning(
+        output.Logger.Warning(
             "{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
         _lastFailure = reason;
         _wasLastFailureReceived = pending.IsReceived;
@@ -474,7 +474,7 @@ internal sealed class SnapshotCoordinator(
         if (Pending is { IsStored: false } pending)
         {
             ClearFailed(pending);
-            effects.Tell(retained.Snapshotter, new AbandonSnapshot(pending.Number));
+            output.Tell(retained.Snapshotter, new AbandonSnapshot(pending.Number));
             RespondToWaiting(new SnapshotNotTaken(reason));
         }
     }
@@ -493,7 +493,7 @@ internal sealed class SnapshotCoordinator(
     {
         if (Pending is { IsReceived: true } received)
         {
-            effects.TellStateMachine(new AbandonSnapshot(received.Number));
+            output.TellStateMachine(new AbandonSnapshot(received.Number));
         }
 
         Pending = null;
@@ -504,7 +504,7 @@ internal sealed class SnapshotCoordinator(
     {
         foreach (var client in _waitingClients)
         {
-            effects.Tell(client, response);
+            output.Tell(client, response);
         }
 
         _waitingClients.Clear();

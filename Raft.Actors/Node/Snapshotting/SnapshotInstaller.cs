@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
@@ -25,7 +25,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// What the paper lacks is in <see cref="ReceivedState"/>: the repair of a damaged state, and a state that is on disk.
 /// </remarks>
 internal sealed class SnapshotInstaller(
-    NodeState state, NodeEffects effects, RetainedSnapshots retained, SnapshotCoordinator snapshots, ReceivedState receivedState,
+    NodeState state, NodeOutput output, RetainedSnapshots retained, SnapshotCoordinator snapshots, ReceivedState receivedState,
     ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
@@ -38,11 +38,11 @@ internal sealed class SnapshotInstaller(
         if (AlreadyCovers(install.Content))
         {
             // Rule 6: the log is kept, so the chunks are not needed.
-            AcknowledgeInstalled(install, effects.Sender);
+            AcknowledgeInstalled(install, output.Sender);
         }
         else if (GetRejection(install.Content) is not null)
         {
-            Refuse(install, effects.Sender);
+            Refuse(install, output.Sender);
         }
         else if (snapshots.Pending is { FirstChunk: { } first } receiving && IsSameTransfer(first, install))
         {
@@ -57,11 +57,11 @@ internal sealed class SnapshotInstaller(
         else if (install.Offset > 0)
         {
             // This server does not know the transfer, for example after a restart. The leader must begin again at offset 0.
-            Respond(effects.Sender, install, InstallStatus.Receiving, 0);
+            Respond(output.Sender, install, InstallStatus.Receiving, 0);
         }
         else if (receivedState.CheckDiskSpace(install.Content) is { } shortage)
         {
-            Refuse(install, effects.Sender, shortage);
+            Refuse(install, output.Sender, shortage);
         }
         else
         {
@@ -112,9 +112,9 @@ internal sealed class SnapshotInstaller(
     public void Refuse(InstallSnapshot install, IActorRef leader, string? shortage = null)
     {
         var rejection = GetRejection(install.Content);
-        if ((rejection ?? shortage) is { } reason && effects.ShouldLog(install.Header.From, rejection ?? nameof(DiskFull)))
+        if ((rejection ?? shortage) is { } reason && output.ShouldLog(install.Header.From, rejection ?? nameof(DiskFull)))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} rejected the snapshot at index {Index} from {Leader}: {Reason}",
                 state.Name, install.Content.Index, install.Header.From, reason);
         }
@@ -142,33 +142,33 @@ internal sealed class SnapshotInstaller(
     private void BeginReceiving(InstallSnapshot install)
     {
         snapshots.Abandon("a snapshot is being received from the leader");
-        effects.Logger.Info(
+        output.Logger.Info(
             "{Server} started receiving a snapshot at index {Index} ({Bytes} bytes) from {Leader}",
             state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
-        _latest = (install, effects.Sender, state.Now);
+        _latest = (install, output.Sender, state.Now);
         var number = snapshots.Begin(SnapshotOrigin.Received, install);
         observations.PublishSnapshotProgress(
             SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
-        var sender = effects.Sender;
+        var sender = output.Sender;
         state.Journal.WhenDurable(() =>
         {
             if (snapshots.Pending?.Number == number)
             {
-                effects.Tell(retained.Snapshotter, new BeginReceive(number, install, sender));
+                output.Tell(retained.Snapshotter, new BeginReceive(number, install, sender));
             }
         });
     }
 
     private void Receive(PendingSnapshot receiving, InstallSnapshot install)
     {
-        _latest = (install, effects.Sender, state.Now);
+        _latest = (install, output.Sender, state.Now);
         if (receivedState.IsFetching(receiving.Number))
         {
-            Respond(effects.Sender, install, InstallStatus.Receiving, install.Content.Bytes);
+            Respond(output.Sender, install, InstallStatus.Receiving, install.Content.Bytes);
         }
         else if (!receiving.IsStored)
         {
-            effects.Tell(retained.Snapshotter, new ReceiveChunk(receiving.Number, install, effects.Sender));
+            output.Tell(retained.Snapshotter, new ReceiveChunk(receiving.Number, install, output.Sender));
         }
     }
 
@@ -238,7 +238,7 @@ internal sealed class SnapshotInstaller(
     {
         var index = snapshot.Index;
         var bytes = snapshot.Content.Bytes;
-        effects.Logger.Info("{Server} installed a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
+        output.Logger.Info("{Server} installed a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         var (message, leader, _) = _latest;
         if (state.Term == message.Header.Term)
         {
@@ -251,5 +251,5 @@ internal sealed class SnapshotInstaller(
     }
 
     private void Respond(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>
-        effects.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
+        output.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
 }

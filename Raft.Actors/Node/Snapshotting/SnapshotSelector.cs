@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Storage.Snapshots;
 
@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// Selects the snapshot that the state machine loads, at startup and after a snapshot fails to load.
 /// </summary>
 internal sealed class SnapshotSelector(
-    NodeState state, NodeEffects effects, RetainedSnapshots retained, StateMachineProxy machine)
+    NodeState state, NodeOutput output, RetainedSnapshots retained, StateMachineProxy machine)
 {
     /// <summary>
     /// Loads the newest snapshot that cannot include the effects of an entry that an operator skipped. It falls back to an
@@ -22,7 +22,7 @@ internal sealed class SnapshotSelector(
     {
         if (state.Log.Skips.SpansIndex(newest.Index))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} ignored its snapshot at index {Index}: it may include an entry that was later "
                     + "skipped", state.Name, newest.Index);
             retained.RemoveAll(snapshot => snapshot.Index < state.Log.BaseIndex || state.Log.Skips.SpansIndex(snapshot.Index));
@@ -58,7 +58,7 @@ internal sealed class SnapshotSelector(
         retained.Remove(failed.Snapshot);
         if (retained.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
         {
-            effects.Logger.Error(
+            output.Logger.Error(
                 "{Server} failed to load its snapshot at index {Index} ({Reason}); it falls back to the snapshot at index "
                     + "{OlderIndex}",
                 state.Name, failedIndex, failed.Reason, older.Index);
@@ -66,7 +66,7 @@ internal sealed class SnapshotSelector(
             return;
         }
 
-        effects.Logger.Error(
+        output.Logger.Error(
             "{Server} failed to load its snapshot at index {Index} ({Reason}) and has no usable older one; it waits for a "
             + "snapshot from the leader",
             state.Name, failedIndex, failed.Reason);

@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -17,7 +17,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// committed entries, and all earlier ones. If the operator has run several recoveries before this start, only the last is kept.
 /// </remarks>
 internal sealed class StateAdoption(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
+    NodeState state, NodeOutput output, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
     /// <summary>Whether an election must wait, because a leader would replicate the recovery's entry where it is.</summary>
     public bool IsUnfinished => IsDue || snapshots.Pending?.Origin == SnapshotOrigin.Adopted;
@@ -46,7 +46,7 @@ internal sealed class StateAdoption(
         var number = snapshots.Begin(SnapshotOrigin.Adopted);
         var view = new ViewTaken(number, opened.Index, opened.Term, [], null, View: null);
         var write = new WriteSnapshot(view, WithVersionOfState(before), index);
-        state.Journal.WhenDurable(() => effects.Tell(retained.Snapshotter, write));
+        state.Journal.WhenDurable(() => output.Tell(retained.Snapshotter, write));
     }
 
     /// <summary>Handles the sync of the state for that checkpoint.</summary>
@@ -109,7 +109,7 @@ internal sealed class StateAdoption(
 
     private void OnAdopted(StoredSnapshot checkpoint, long lastBefore)
     {
-        effects.Logger.Warning(
+        output.Logger.Warning(
             "{Server} continued its forced recovery from its on-disk state at entry {Index}, which was ahead of its log at entry "
                 + "{LastIndex}",
             state.Name, checkpoint.Index, lastBefore);

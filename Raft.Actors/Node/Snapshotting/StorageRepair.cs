@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Log;
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// a new snapshot replaces a damaged one, and lets the journal delete a damaged segment.
 /// </summary>
 internal sealed class StorageRepair(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+    NodeState state, NodeOutput output, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
     LogCompactor compaction)
 {
     private readonly List<StoredSnapshot> _damagedSnapshots = [];
@@ -47,11 +47,11 @@ internal sealed class StorageRepair(
         }
     }
 
-    public void OnScrubDue() => effects.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
+    public void OnScrubDue() => output.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
 
     public void OnScrubEnded(ScrubEnded ended)
     {
-        effects.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
+        output.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
         var settings = state.Settings.Integrity;
         Schedule(ended.Failure is null ? settings.ScrubInterval : settings.FirstScrubDelay(state.Random));
     }
@@ -100,14 +100,14 @@ internal sealed class StorageRepair(
         _deleteTo = unreadable.SequenceNr;
         _staleSnapshotNumber = retained.HighestNumber;
         Report($"entry {unreadable.Index} cannot be read from its journal: {unreadable.Reason}");
-        if (effects.Timers.IsTimerActive(NodeTick.Scrub))
+        if (output.Timers.IsTimerActive(NodeTick.Scrub))
         {
             // A scrub finds further damage, and has the whole file deleted.
             Schedule(TimeSpan.Zero);
         }
     }
 
-    private void Schedule(TimeSpan delay) => effects.Timers.StartSingleTimer(NodeTick.Scrub, NodeTick.Scrub, delay);
+    private void Schedule(TimeSpan delay) => output.Timers.StartSingleTimer(NodeTick.Scrub, NodeTick.Scrub, delay);
 
     private IActorRef StartScrubber()
     {
@@ -115,7 +115,7 @@ internal sealed class StorageRepair(
         var store = retained.Store;
         var keys = retained.Keys;
         var props = Props.Create(() => new StorageScrubber(settings, store, keys));
-        return effects.Spawn(props.On(DiskWorkers.Dispatcher), "scrubber");
+        return output.Spawn(props.On(DiskWorkers.Dispatcher), "scrubber");
     }
 
     public void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
@@ -144,7 +144,7 @@ internal sealed class StorageRepair(
     {
         Findings++;
         Damage ??= damage;
-        effects.Logger.Error(
+        output.Logger.Error(
             "{Server} found that {Damage}. {Remedy}. Check the disk",
             state.Name,
             damage,
@@ -169,11 +169,11 @@ internal sealed class StorageRepair(
 
     private void OnRepaired(StoredSnapshot newest)
     {
-        effects.Logger.Info(
+        output.Logger.Info(
             "{Server} repaired its storage: the snapshot of entry {Index} replaced {Snapshots} damaged snapshots "
                 + "and {Segments} damaged journal segments",
             state.Name, newest.Index, _damagedSnapshots.Count, _damagedSegments.Count);
-        _damagedSnapshots.ForEach(damaged => effects.Tell(_scrubber!, new DeleteDamagedSnapshot(damaged)));
+        _damagedSnapshots.ForEach(damaged => output.Tell(_scrubber!, new DeleteDamagedSnapshot(damaged)));
         _damagedSnapshots.Clear();
         _damagedSegments.Clear();
         Damage = null;

@@ -1,5 +1,5 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Settings;
 

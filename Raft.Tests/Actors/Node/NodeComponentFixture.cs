@@ -1,8 +1,8 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
@@ -34,20 +34,20 @@ internal sealed class NodeComponentFixture
         {
             Role = RaftRole.Follower,
         };
-        Effects = new RecordingEffects(State);
-        Observations = new ObservationPublisher(State, Effects);
-        Integrity = new ReplicaIntegrity(State, Effects, IntegrityHistory.Empty);
+        Output = new RecordingOutput(State);
+        Observations = new ObservationPublisher(State, Output);
+        Integrity = new ReplicaIntegrity(State, Output, IntegrityHistory.Empty);
         Machine = new StateMachineProxy(
-            State, Effects, new VersionSupport(State, codec.GetCapabilities("test")), Integrity, codec);
-        Bootstrapper = new GroupBootstrapper(State, Effects);
-        Retained = new RetainedSnapshots(State, Effects);
-        Snapshots = new SnapshotCoordinator(State, Effects, Machine, Integrity, Retained, Observations);
-        var release = new ReleaseReadiness(State, Effects, Machine);
-        var adoption = new StateAdoption(State, Effects, Machine, Retained, Snapshots);
+            State, Output, new VersionSupport(State, codec.GetCapabilities("test")), Integrity, codec);
+        Bootstrapper = new GroupBootstrapper(State, Output);
+        Retained = new RetainedSnapshots(State, Output);
+        Snapshots = new SnapshotCoordinator(State, Output, Machine, Integrity, Retained, Observations);
+        var release = new ReleaseReadiness(State, Output, Machine);
+        var adoption = new StateAdoption(State, Output, Machine, Retained, Snapshots);
         Health = new LocalHealth(State, Bootstrapper, Machine, Integrity, release, Snapshots, adoption);
-        Compactor = new LogCompactor(State, Effects, Retained, Machine, Integrity);
-        Effects.StateMachine = Effects.Address("machine");
-        Retained.Start(Effects.Address("store"));
+        Compactor = new LogCompactor(State, Output, Retained, Machine, Integrity);
+        Output.StateMachine = Output.Address("machine");
+        Retained.Start(Output.Address("store"));
         if (!isEmpty)
         {
             State.Identity.Recover(JournalOf(Server1), ThreeVoters.Identity);
@@ -65,7 +65,7 @@ internal sealed class NodeComponentFixture
 
     public NodeState State { get; }
 
-    public RecordingEffects Effects { get; }
+    public RecordingOutput Output { get; }
 
     public ObservationPublisher Observations { get; }
 
@@ -97,7 +97,7 @@ internal sealed class NodeComponentFixture
         };
 
     public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) =>
-        new(State, Effects, Machine, new NodeTermination(Effects), before);
+        new(State, Output, Machine, new NodeTermination(Output), before);
 
     /// <summary>Makes all pending journal events durable, and returns them.</summary>
     public ImmutableArray<IJournalEvent> FlushJournal()

@@ -93,10 +93,10 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("in-flight write advances the durable index despite a truncation", "Storage/Log/JournalQueue.cs",
             "if (_inFlightEnd.Truncations == _truncations)", "if (_inFlightEnd.Truncations >= 0)"),
         new("unknown outcome reported as not applied", "Node/Leader/LeaderRole.cs",
-            "_effects.Tell(pending.Client, new LeadershipLost(pending.Index, term));",
-            "_effects.Tell(pending.Client, new LeadershipLost(0, term));"),
+            "_output.Tell(pending.Client, new LeadershipLost(pending.Index, term));",
+            "_output.Tell(pending.Client, new LeadershipLost(0, term));"),
         new("pending commands get no response when leadership ends", "Node/Leader/LeaderRole.cs",
-            "            _effects.Tell(pending.Client, new LeadershipLost(pending.Index, term));\n",
+            "            _output.Tell(pending.Client, new LeadershipLost(pending.Index, term));\n",
             "            _ = pending;\n"),
         new("rejected journal write ignored", "Node/RaftNode.Journal.cs",
             "was rejected\", PersistenceId, @event);\n        Context.Stop(Self);", "was rejected\", PersistenceId, @event);"),
@@ -184,9 +184,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("follower read does not wait for its read index", "Node/Follower/FollowerReadHandler.cs",
             "_reads.TakeCommitted(state.CommitIndex)", "_reads.TakeCommitted(long.MaxValue)"),
         new("read index returned without confirming leadership", "Node/Leader/LeaderReads.cs",
-            "EnqueueForConfirmation(new PendingRead(null, effects.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)\n"
+            "EnqueueForConfirmation(new PendingRead(null, output.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)\n"
                 + "            {\n                ReadIndexRequest = request,\n            });",
-            "queries.Serve([new PendingRead(null, effects.Sender, state.Now, state.Now) { ReadIndexRequest = request }], "
+            "queries.Serve([new PendingRead(null, output.Sender, state.Now, state.Now) { ReadIndexRequest = request }], "
                 + "TimeSpan.Zero);"),
         new("leader lease outlives a leadership transfer", "Node/Leader/LeaderReads.cs",
             "        && !leadership.HasSentTimeoutNow\n", string.Empty),
@@ -204,9 +204,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("log cache: an entry is evicted before it is durable", "Storage/Log/RaftLog.cs",
             "slot.SequenceNr == 0", "slot.SequenceNr < 0"),
         new("bootstrap vote granted before it is durable", "Node/Identity/GroupBootstrapper.cs",
-            "state.Journal.WhenDurable(\n            () => effects.Tell(client, new DiscoveryVoteGranted(state.Self, "
+            "state.Journal.WhenDurable(\n            () => output.Tell(client, new DiscoveryVoteGranted(state.Self, "
                 + "request.Coordinator)),\n            key: (nameof(DiscoveryVoteRequest), client));",
-            "effects.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator));"),
+            "output.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator));"),
         new("two bootstrap votes", "Node/Identity/GroupBootstrapper.cs",
             "(!state.VotedFor.IsNone && state.VotedFor != CoordinatorOf(configuration))", "(false)"),
         new("staleness: fresh as long as a leader is known", "Node/Follower/FollowerReadHandler.cs",
@@ -224,7 +224,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("reads on a leader never time out", "Node/Leader/LeaderReads.cs",
             "_waiting.TakeWhere(read => read.Deadline <= now)", "_waiting.TakeWhere(static _ => false)"),
         new("lost disk: votes counted regardless of journal identity", "Node/Elections/Campaign.cs",
-            "JournalIdentityCheck.CountsTowardQuorum(state, effects, voter)", "true"),
+            "JournalIdentityCheck.CountsTowardQuorum(state, output, voter)", "true"),
         new("lost disk: acknowledgments from a different journal counted", "Node/Leader/Tracking/Followers.cs",
             " && state.Configuration.MatchesJournal(follower.Server.Id, progress.Journal)\n", "\n"),
         new("lost disk: a server with a new journal votes immediately", "Node/Membership/ConfigurationRules.cs",
@@ -300,7 +300,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("regression: entries retained for a follower forever", "Node/Leader/LeaderRole.cs",
             "            SnapshotTransfers.ReleaseRetainedEntries(follower);\n", string.Empty),
         new("regression: a single-chunk snapshot is not acknowledged", "Node/Snapshotting/SnapshotInstaller.cs",
-            "effects.Sender, state.Now);\n        var number", "ActorRefs.Nobody, state.Now);\n        var number"),
+            "output.Sender, state.Now);\n        var number", "ActorRefs.Nobody, state.Now);\n        var number"),
         new("regression: an outdated snapshot is sent first", "Node/Leader/Tracking/SnapshotTransfers.cs",
             "transfer.Progress.BytesSent == 0\n", "transfer.Progress.BytesSent < 0\n"),
         new("regression: an outdated snapshot is sent first to a follower that lost its chunks",

@@ -1,8 +1,8 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.LeadershipTransfers;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
@@ -19,7 +19,7 @@ namespace Raft.Actors.Node.Leader.Administration;
 /// their state in favour of the other's.
 /// </summary>
 internal sealed class ConsistencyChecks(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReplicaIntegrity integrity, LeaderState leadership,
+    NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, LeaderState leadership,
     Followers followers, LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
     SnapshotCoordinator snapshots)
 {
@@ -72,7 +72,7 @@ internal sealed class ConsistencyChecks(
         var refusal = FindRefusal(request);
         if (refusal is not null)
         {
-            admission.Refuse(effects.Sender, new InvalidRequest(refusal));
+            admission.Refuse(output.Sender, new InvalidRequest(refusal));
             return;
         }
 
@@ -81,7 +81,7 @@ internal sealed class ConsistencyChecks(
         {
             if (request.Source != state.Self)
             {
-                admission.Refuse(effects.Sender, new InvalidRequest(
+                admission.Refuse(output.Sender, new InvalidRequest(
                     "the group commits nothing until a differing voter that lags is overwritten with the leader's state; choose "
                     + $"{state.Self} as the source, or recover the group from {request.Source}"));
                 return;
@@ -91,7 +91,7 @@ internal sealed class ConsistencyChecks(
         }
 
         var start = IntegrityFormat.Encode(new CheckStart(Scrubs: true, request.Source));
-        admission.Propose(new Proposal(EntryKind.StartCheck, start, default, effects.Sender), null);
+        admission.Propose(new Proposal(EntryKind.StartCheck, start, default, output.Sender), null);
     }
 
     private string? FindRefusal(VerifyReplicas request)
@@ -118,7 +118,7 @@ internal sealed class ConsistencyChecks(
     public void OnRequest(WitnessState request)
     {
         var witness = IntegrityFormat.Encode(new WitnessEntry(request, state.Configuration));
-        admission.Propose(new Proposal(EntryKind.Witness, witness, default, effects.Sender), null);
+        admission.Propose(new Proposal(EntryKind.Witness, witness, default, output.Sender), null);
     }
 
     /// <summary>Concludes the running consistency check, or schedules the next one.</summary>
@@ -155,7 +155,7 @@ internal sealed class ConsistencyChecks(
         else if (integrity.IsHashable is null && snapshots.Pending is null)
         {
             _isProbing = true;
-            effects.TellStateMachine(ProbeHashing.Instance);
+            output.TellStateMachine(ProbeHashing.Instance);
         }
         else if (integrity.IsHashable is null)
         {
@@ -232,7 +232,7 @@ internal sealed class ConsistencyChecks(
     private void Schedule(TimeSpan dueAt)
     {
         _dueAt = dueAt;
-        effects.Timers.StartSingleTimer(NodeTick.Check, NodeTick.Check, dueAt - state.Now);
+        output.Timers.StartSingleTimer(NodeTick.Check, NodeTick.Check, dueAt - state.Now);
     }
 
     private void Start()
@@ -279,7 +279,7 @@ internal sealed class ConsistencyChecks(
         var compared = Reports.Where(report => HasReported(report, check.Index) && report.Hash is not null);
         _comparedIncarnations = [.. compared.Select(static report => report.Incarnation)];
         _dueAt = null;
-        effects.Timers.Cancel(NodeTick.Check);
+        output.Timers.Cancel(NodeTick.Check);
     }
 
     /// <summary>

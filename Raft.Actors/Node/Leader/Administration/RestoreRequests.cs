@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.LeadershipTransfers;
 using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
@@ -20,7 +20,7 @@ namespace Raft.Actors.Node.Leader.Administration;
 /// down.
 /// </remarks>
 internal sealed class RestoreRequests(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, SnapshotCoordinator snapshots,
+    NodeState state, NodeOutput output, StateMachineProxy machine, SnapshotCoordinator snapshots,
     LeadershipTransferTracker leadershipTransfer)
 {
     // No disk is this large, and multiples of it cannot overflow.
@@ -40,46 +40,46 @@ internal sealed class RestoreRequests(
         var available = disk?.Free - (state.Disk.Space?.ReserveBytes ?? 0);
         var room = new RestoreRoom(NeededBytes: 0, available, disk?.Total ?? 0, state.Settings.Admission.MaxCommandBytes);
         var bounded = check with { Bytes = Math.Min(check.Bytes, MaxCheckedBytes) };
-        effects.TellStateMachine(new RestoreCheckRequested(bounded, room, effects.Sender));
+        output.TellStateMachine(new RestoreCheckRequested(bounded, room, output.Sender));
     }
 
     /// <summary>Validates and proposes one step of a restore.</summary>
     public void Propose(RestoreRequest request, AdmissionController admission, bool hasCommittedInTerm)
     {
-        var sender = effects.Sender;
+        var sender = output.Sender;
         var settings = state.Settings;
         switch (request)
         {
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
-                effects.Tell(sender, new InvalidRequest("there is nothing to restore"));
+                output.Tell(sender, new InvalidRequest("there is nothing to restore"));
                 break;
             case BeginRestore begin when !machine.Profile.IsDurable && begin.Bytes > settings.Snapshots.MaxRestoreBytes:
-                effects.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
+                output.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
                 break;
             case BeginRestore or CancelRestore:
                 ProposeStep(admission, EntryKind.BeginRestore, request, sender);
                 break;
             case RestoreBlock block when block.Bytes.Length > settings.Admission.MaxCommandBytes:
-                effects.Tell(sender, new TooLarge(block.Bytes.Length, settings.Admission.MaxCommandBytes));
+                output.Tell(sender, new TooLarge(block.Bytes.Length, settings.Admission.MaxCommandBytes));
                 break;
             case RestoreBlock when IsCompactionBehind:
-                effects.Tell(sender, new Overloaded(0, CompactionRetryDelay));
+                output.Tell(sender, new Overloaded(0, CompactionRetryDelay));
                 break;
             case RestoreBlock:
                 ProposeStep(admission, EntryKind.RestoreBlock, request, sender);
                 break;
             case CompleteRestore when !hasCommittedInTerm:
-                effects.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
+                output.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
                 break;
             case CompleteRestore when _awaitingCheck.Count >= settings.Admission.MaxReadsWaiting:
-                effects.Tell(sender, new Overloaded(_awaitingCheck.Count, PendingRead.RetryAfter));
+                output.Tell(sender, new Overloaded(_awaitingCheck.Count, PendingRead.RetryAfter));
                 break;
             case CompleteRestore complete:
                 // Completing a restore with unreadable content would stop every state machine, so validate it first.
                 // Validation is slow, and duplicate requests share one run.
                 if (!_awaitingCheck.Exists(waiting => waiting.Request.RestoreId == complete.RestoreId))
                 {
-                    effects.TellStateMachine(new CheckReplacement(complete.RestoreId));
+                    output.TellStateMachine(new CheckReplacement(complete.RestoreId));
                 }
 
                 _awaitingCheck.Add((complete, sender));
@@ -100,12 +100,12 @@ internal sealed class RestoreRequests(
         {
             if (response is not null)
             {
-                effects.Tell(client, response);
+                output.Tell(client, response);
             }
             else if (request.IsForWaitingGroup && !state.Configuration.IsAwaitingRestore)
             {
                 // Only the leader can check this: no command that it admits later can overtake the step that it proposes now.
-                effects.Tell(client, new RestoreRefused(CompleteRestore.NoLongerWaits, RaftOutcome.NotDone));
+                output.Tell(client, new RestoreRefused(CompleteRestore.NoLongerWaits, RaftOutcome.NotDone));
             }
             else
             {
@@ -135,7 +135,7 @@ internal sealed class RestoreRequests(
     {
         foreach (var (_, client) in _awaitingCheck)
         {
-            effects.Tell(client, reason);
+            output.Tell(client, reason);
         }
 
         _awaitingCheck.Clear();

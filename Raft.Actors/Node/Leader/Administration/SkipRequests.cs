@@ -1,8 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Storage.Log;
 
@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Leader.Administration;
 /// accepts it only if it cannot invalidate a response that a client has received.
 /// </summary>
 internal sealed class SkipRequests(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, Followers followers,
     AdmissionController admission)
 {
     /// <summary>Validates a skip request and appends the skip entry.</summary>
@@ -21,23 +21,23 @@ internal sealed class SkipRequests(
     {
         if (state.Log.Skips.Find(request.Index, request.Term) is { } existingSkip && existingSkip.At <= state.CommitIndex)
         {
-            effects.Reply(new EntrySkipped(existingSkip.Index, existingSkip.Term, existingSkip.At));
+            output.Reply(new EntrySkipped(existingSkip.Index, existingSkip.Term, existingSkip.At));
         }
         else if (GetRejection(request) is { } reason)
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} refused to skip entry {Index} of term {Term} as requested by {Sender}: {Reason}",
-                state.Name, request.Index, request.Term, effects.Sender.Path, reason);
-            effects.Reply(new SkipRefused(reason));
+                state.Name, request.Index, request.Term, output.Sender.Path, reason);
+            output.Reply(new SkipRefused(reason));
         }
         else
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} proposed to skip entry {Index} of term {Term} by entry {SkipIndex}, as requested by {Sender}: {Fault}",
-                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, effects.Sender.Path,
+                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, output.Sender.Path,
                 machine.StoppedAt!.Description);
             var skip = SkippedEntry.Encode(request.Index, request.Term);
-            admission.Accept(new Proposal(EntryKind.SkipEntry, skip, default, effects.Sender));
+            admission.Accept(new Proposal(EntryKind.SkipEntry, skip, default, output.Sender));
         }
     }
 

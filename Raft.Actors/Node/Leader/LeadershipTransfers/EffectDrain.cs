@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 /// leader keeps serving meanwhile, because a handler may need it to record its result.
 /// </summary>
 internal sealed class EffectDrain(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health,
+    NodeState state, NodeOutput output, StateMachineProxy machine, LocalHealth health,
     LeadershipTransferTracker leadershipTransfer)
 {
     private const int MaxHeldRequests = 16;
@@ -32,7 +32,7 @@ internal sealed class EffectDrain(
         if (_current is null)
         {
             _current = new DrainEffects(state.Term, state.Now);
-            effects.TellStateMachine(_current);
+            output.TellStateMachine(_current);
         }
 
         return false;
@@ -46,7 +46,7 @@ internal sealed class EffectDrain(
             return false;
         }
 
-        _held.Add((request, effects.Sender));
+        _held.Add((request, output.Sender));
         return true;
     }
 
@@ -69,7 +69,7 @@ internal sealed class EffectDrain(
         var isBlocked = health.StateMachine.IsBlockedAlone(state.Settings.MaxLag);
         if (_finishedAt is null && (state.Now - _current.StartedAt >= timeout || isBlocked))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} stopped waiting for its outbox handlers (raft.outbox.drain-timeout); their messages may be repeated",
                 state.Name);
             Finish();
@@ -79,7 +79,7 @@ internal sealed class EffectDrain(
             // The request was refused, or the transfer has failed.
             _current = null;
             _finishedAt = null;
-            effects.TellStateMachine(new ResumeEffects());
+            output.TellStateMachine(new ResumeEffects());
         }
     }
 
@@ -87,14 +87,14 @@ internal sealed class EffectDrain(
     public void Finish()
     {
         _finishedAt ??= state.Now;
-        _held.ForEach(held => effects.Self.Tell(held.Request, held.Client));
+        _held.ForEach(held => output.Self.Tell(held.Request, held.Client));
         _held.Clear();
     }
 
     /// <summary>Rejects the held requests, except for a shutdown, which completes when the node stops.</summary>
     public void RefuseHeld(RaftFailure reason)
     {
-        _held.FindAll(static held => held.Request is not Shutdown).ForEach(held => effects.Tell(held.Client, reason));
+        _held.FindAll(static held => held.Request is not Shutdown).ForEach(held => output.Tell(held.Client, reason));
         _held.RemoveAll(static held => held.Request is not Shutdown);
     }
 

@@ -1,9 +1,9 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -16,7 +16,7 @@ namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 /// priority or is much faster.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LocalHealth health, LeaderState leadership,
+    NodeState state, NodeOutput output, StateMachineProxy machine, LocalHealth health, LeaderState leadership,
     Followers followers, FollowerMonitor monitor, LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals,
     EffectDrain drain)
 {
@@ -44,7 +44,7 @@ internal sealed class LeadershipTransferInitiator(
     {
         if (leadershipTransfer.IsInProgress)
         {
-            effects.Reply(leadershipTransfer.RejectionForNewRequests());
+            output.Reply(leadershipTransfer.RejectionForNewRequests());
             return;
         }
 
@@ -53,11 +53,11 @@ internal sealed class LeadershipTransferInitiator(
         var reason = FindUnfitness(to, configuration);
         if (reason is not null)
         {
-            effects.Reply(new LeadershipTransferFailed(reason, RaftOutcome.NotDone) { IsRedundant = to == state.Self });
+            output.Reply(new LeadershipTransferFailed(reason, RaftOutcome.NotDone) { IsRedundant = to == state.Self });
             return;
         }
 
-        TransferTo(to, effects.Sender);
+        TransferTo(to, output.Sender);
     }
 
     private string? FindUnfitness(ServerId to, Configuration configuration)
@@ -165,13 +165,13 @@ internal sealed class LeadershipTransferInitiator(
     /// </summary>
     public void TransferTo(ServerId to, IActorRef? client)
     {
-        effects.Logger.Info("{Server} started transferring leadership of term {Term} to {Target}", state.Name, state.Term, to);
+        output.Logger.Info("{Server} started transferring leadership of term {Term} to {Target}", state.Name, state.Term, to);
         var targetWriteTime = followers.Find(to)?.Pace.Write ?? TimeSpan.Zero;
         var quorumWriteTime = followers.GetQuorumWriteTime();
         leadershipTransfer.Begin(to, client, targetWriteTime > quorumWriteTime ? targetWriteTime : quorumWriteTime);
         foreach (var waiting in proposals.TakeWaiting())
         {
-            effects.Tell(waiting, leadershipTransfer.RejectionForNewRequests());
+            output.Tell(waiting, leadershipTransfer.RejectionForNewRequests());
         }
 
         _hasSentSinceTick = false;
@@ -275,7 +275,7 @@ internal sealed class LeadershipTransferInitiator(
         var isLagging = machine.Lag.IsBehind || health.StateMachine.IsBlockedAlone(state.Settings.MaxLag);
         if (isLagging && SelectTargetFrom(followers.Members.Where(IsHealthy)) is { IsNone: false } healthy)
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} gave up leading: its state machine is slow or blocked after entry {Index}, and {Target} is healthy "
                     + "(docs/operations/troubleshooting.md, Slow or blocked server)",
                 state.Name, machine.LastApplied, healthy);
@@ -285,7 +285,7 @@ internal sealed class LeadershipTransferInitiator(
 
         if (SelectTargetIfLogIsFull() is { IsNone: false } withRoom)
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} yielded to {Target}, whose log has room: {Reason} (docs/operations/troubleshooting.md, Full log)",
                 state.Name, withRoom, health.Snapshots.FullLogReason);
             Attempt(withRoom);
@@ -298,7 +298,7 @@ internal sealed class LeadershipTransferInitiator(
         if (SelectTargetFrom(readers) is { IsNone: false } reader)
         {
             var conflict = health.Release.Result?.Conflict ?? health.Release.CheckingReason;
-            effects.Logger.Warning("{Server} yielded to {Target}: {Conflict}", state.Name, reader, conflict);
+            output.Logger.Warning("{Server} yielded to {Target}: {Conflict}", state.Name, reader, conflict);
             Attempt(reader);
             return;
         }
@@ -307,7 +307,7 @@ internal sealed class LeadershipTransferInitiator(
         var stable = followers.Members.Where(follower => IsPreferred(follower) && state.Now - follower.HealthySince >= delay);
         if (SelectTargetFrom(stable) is { IsNone: false } preferred && drain.TryFinish())
         {
-            effects.Logger.Info("{Server} yielded to {Target}, which has a higher raft.leader-priority", state.Name, preferred);
+            output.Logger.Info("{Server} yielded to {Target}, which has a higher raft.leader-priority", state.Name, preferred);
             leadershipTransfer.OnPreferenceFollowed();
             Attempt(preferred);
         }
@@ -334,7 +334,7 @@ internal sealed class LeadershipTransferInitiator(
         var isDue = state.Now - _slowSince >= leadershipTransfer.SlownessDelay && state.Now >= _nextAttemptAt;
         if (isDue && !leadershipTransfer.IsInProgress && drain.TryFinish())
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} yielded to {Target}: {Reason} (docs/operations/troubleshooting.md, Slow or blocked server)",
                 state.Name, faster, SlowReason);
             leadershipTransfer.OnPreferenceFollowed();
@@ -355,7 +355,7 @@ internal sealed class LeadershipTransferInitiator(
         var timeoutNow = new TimeoutNow(state.HeaderTo(target.Id));
         if (!leadershipTransfer.IsShutdownRequested || !(machine.Profile.ReplaysCommands || machine.Profile.IsDurable))
         {
-            effects.Tell(target, timeoutNow);
+            output.Tell(target, timeoutNow);
             return;
         }
 
@@ -363,9 +363,9 @@ internal sealed class LeadershipTransferInitiator(
         followers.Publish();
         foreach (var other in followers.Members.Where(follower => follower.Server.Id != target.Id))
         {
-            effects.Tell(other.Replicator, new FlushCommitIndex());
+            output.Tell(other.Replicator, new FlushCommitIndex());
         }
 
-        effects.Tell(followers.Find(target.Id)!.Replicator, new FlushCommitIndex(Then: timeoutNow));
+        output.Tell(followers.Find(target.Id)!.Replicator, new FlushCommitIndex(Then: timeoutNow));
     }
 }

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Leader.LeadershipTransfers;
@@ -7,7 +7,7 @@ namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 /// Tracks a leadership transfer (dissertation 3.10) from its start until the client has the result. It outlives the leader
 /// role, because the next leader is known only after this server has stepped down.
 /// </summary>
-internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects effects)
+internal sealed class LeadershipTransferTracker(NodeState state, NodeOutput output)
 {
     private const int StableTimeouts = 10;
     private const int MaxDoublings = 7;
@@ -88,7 +88,7 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
         _current = new LeadershipTransfer(to, client, state.Term);
         _startedAt = state.Now;
         _writeTime = writeTime;
-        effects.Timers.StartSingleTimer(
+        output.Timers.StartSingleTimer(
             NodeTick.LeadershipTransfer, NodeTick.LeadershipTransfer, state.Settings.ElectionTimeout);
     }
 
@@ -120,7 +120,7 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
         var remaining = _startedAt + timeout - state.Now;
         if (remaining > state.Settings.HeartbeatInterval && !IsShutdownRequested)
         {
-            effects.Timers.StartSingleTimer(
+            output.Timers.StartSingleTimer(
                 NodeTick.LeadershipTransfer, NodeTick.LeadershipTransfer, state.Settings.HeartbeatInterval);
             return;
         }
@@ -145,10 +145,10 @@ internal sealed class LeadershipTransferTracker(NodeState state, NodeEffects eff
     {
         if (_current?.Client is { } client)
         {
-            effects.Tell(client, response);
+            output.Tell(client, response);
         }
 
         _current = null;
-        effects.Timers.Cancel(NodeTick.LeadershipTransfer);
+        output.Timers.Cancel(NodeTick.LeadershipTransfer);
     }
 }

@@ -1,6 +1,6 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// <see cref="ProposalValidator"/> decides whether it is valid.
 /// </summary>
 internal sealed class AdmissionController(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
+    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
     ProposalValidator validator, EvaluationQueue evaluation, SnapshotCoordinator snapshots)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
@@ -23,7 +23,7 @@ internal sealed class AdmissionController(
     private TimeSpan _deadline;
     private bool _awaitsCapabilities;
 
-    public LoadShedder Shedder { get; } = new(state, effects, machine.Shared.Busy, proposals);
+    public LoadShedder Shedder { get; } = new(state, output, machine.Shared.Busy, proposals);
 
     /// <summary>Proposes a client's command for the log. hashicorp/raft: <c>Apply</c>.</summary>
     /// <param name="apply">The command, as <see cref="RequestEncoder"/> returns it.</param>
@@ -32,11 +32,11 @@ internal sealed class AdmissionController(
     {
         if (!validator.TryCreateProposal(apply, isTimed, out var proposal, out var refusal))
         {
-            Refuse(effects.Sender, refusal);
+            Refuse(output.Sender, refusal);
         }
         else if (!isTimed && Shedder.GetRefusal(proposal) is { } overload)
         {
-            Refuse(effects.Sender, overload);
+            Refuse(output.Sender, overload);
         }
         else
         {
@@ -132,10 +132,10 @@ internal sealed class AdmissionController(
 
     /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
     public void Propose(ApplyBarrier barrier) =>
-        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, effects.Sender), barrier.EnqueueTimeout);
+        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, output.Sender), barrier.EnqueueTimeout);
 
     public void Propose(EraseResults erase) =>
-        Propose(new Proposal(EntryKind.EraseResults, SessionFormat.Encode(erase), default, effects.Sender), null);
+        Propose(new Proposal(EntryKind.EraseResults, SessionFormat.Encode(erase), default, output.Sender), null);
 
     /// <summary>
     /// Proposes an entry that registers, keeps alive or closes a client session. Session expiry is decided when the log is
@@ -147,7 +147,7 @@ internal sealed class AdmissionController(
         {
             case RegisterSession register:
                 var limits = SessionLimits.Of(state.Settings.Sessions).Encode();
-                Propose(new Proposal(EntryKind.RegisterSession, limits, default, effects.Sender), register.EnqueueTimeout);
+                Propose(new Proposal(EntryKind.RegisterSession, limits, default, output.Sender), register.EnqueueTimeout);
                 break;
             case KeepSessionAlive { SessionId: > 0, LowestPendingSequence: > 0 } keep:
                 var lowest = keep.LowestPendingSequence;
@@ -157,7 +157,7 @@ internal sealed class AdmissionController(
                 ProposeSession(EntryKind.CloseSession, new CommandSession(close.SessionId, 1, 1));
                 break;
             default:
-                Refuse(effects.Sender, new InvalidRequest($"{request} does not specify a valid session"));
+                Refuse(output.Sender, new InvalidRequest($"{request} does not specify a valid session"));
                 break;
         }
     }
@@ -201,7 +201,7 @@ internal sealed class AdmissionController(
 
         if (evaluated.MustDrain)
         {
-            effects.TellStateMachine(new DrainUpTo(evaluated.Round, state.Log.LastIndex));
+            output.TellStateMachine(new DrainUpTo(evaluated.Round, state.Log.LastIndex));
         }
     }
 
@@ -261,11 +261,11 @@ internal sealed class AdmissionController(
     public void Refuse(IActorRef client, RaftFailure reason)
     {
         state.Metrics.RecordRefused(reason);
-        effects.Tell(client, reason);
+        output.Tell(client, reason);
     }
 
     private void ProposeSession(EntryKind kind, CommandSession session) =>
-        Propose(new Proposal(kind, EncodedPayload.None, default, effects.Sender) { Session = session }, enqueueTimeout: null);
+        Propose(new Proposal(kind, EncodedPayload.None, default, output.Sender) { Session = session }, enqueueTimeout: null);
 
     private bool CanValidateTypes(Proposal proposal) =>
         !proposal.Data.IsObject || machine.Profile.HasTransactions || leadership.HasQuorumResponded;
@@ -273,11 +273,11 @@ internal sealed class AdmissionController(
     /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
     private void ScheduleDeadline(TimeSpan deadline)
     {
-        if (!effects.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
+        if (!output.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
         {
             _deadline = deadline;
             var remaining = deadline - state.Now;
-            effects.Timers.StartSingleTimer(
+            output.Timers.StartSingleTimer(
                 NodeTick.EnqueueDeadline,
                 NodeTick.EnqueueDeadline,
                 remaining > TimeSpan.Zero ? remaining : TimeSpan.FromMilliseconds(1));

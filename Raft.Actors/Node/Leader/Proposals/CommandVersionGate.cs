@@ -1,8 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Leader.Proposals;
@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// same commands.
 /// </summary>
 internal sealed class CommandVersionGate(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReleaseReadiness release, Followers followers)
+    NodeState state, NodeOutput output, StateMachineProxy machine, ReleaseReadiness release, Followers followers)
 {
     /// <summary>Whether every member supports a higher version, which has not been appended yet.</summary>
     private bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
@@ -31,7 +31,7 @@ internal sealed class CommandVersionGate(
 
         var configuration = state.Configuration;
         var next = FindCommonVersion();
-        effects.Logger.Info(
+        output.Logger.Info(
             "{Server} raised the group's command version to {Version} (from {PreviousVersion}), which every member supports. "
             + "From now on, a server whose state machine does not support it cannot serve clients",
             state.Name, next, configuration.StateMachineVersion);

@@ -1,5 +1,5 @@
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leader.Tracking;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// Passes the admitted proposals of a typed state machine to its evaluator. All kinds take this way, so that a barrier or the end
 /// of a session overtakes no command (docs/internals/architecture.md, The seam).
 /// </summary>
-internal sealed class EvaluationQueue(NodeState state, NodeEffects effects, LeaderState leadership, ProposalQueue proposals)
+internal sealed class EvaluationQueue(NodeState state, NodeOutput output, LeaderState leadership, ProposalQueue proposals)
 {
     private readonly List<AdmittedProposal> _unsent = [];
     private EvaluationRound? _round;
@@ -38,7 +38,7 @@ internal sealed class EvaluationQueue(NodeState state, NodeEffects effects, Lead
         EndRoundIfRefused();
         if (HasUnsent)
         {
-            effects.TellStateMachine(new EvaluateProposals(_round!, [.. _unsent]));
+            output.TellStateMachine(new EvaluateProposals(_round!, [.. _unsent]));
             _unsent.Clear();
         }
     }
@@ -56,7 +56,7 @@ internal sealed class EvaluationQueue(NodeState state, NodeEffects effects, Lead
         {
             _round = null;
             _unsent.Clear();
-            effects.TellStateMachine(new RoundEnded());
+            output.TellStateMachine(new RoundEnded());
         }
     }
 }

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Workers;
 
@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// Bounds the leader's backlog in time (docs/reference/messages.md, Load shedding). An admitted command is applied even if its
 /// caller has left, so a backlog that outlasts the callers' timeouts would make every later command time out too.
 /// </summary>
-internal sealed class LoadShedder(NodeState state, NodeEffects effects, BusyMarker busy, ProposalQueue proposals)
+internal sealed class LoadShedder(NodeState state, NodeOutput output, BusyMarker busy, ProposalQueue proposals)
 {
     // The rest of a timeout is left for the commit, the response, and the error of the prediction.
     private const double UsableShareOfTimeout = 0.75;
@@ -72,7 +72,7 @@ internal sealed class LoadShedder(NodeState state, NodeEffects effects, BusyMark
         _episode = (_episode is var (start, end, _) && now - end < MaxGapInEpisode ? start : now, now, refusal.Reason!);
         if (!wasReported && Problem is { } problem)
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} began to shed load: {Reason} (docs/operations/troubleshooting.md, Overload)", state.Name, problem);
         }
     }

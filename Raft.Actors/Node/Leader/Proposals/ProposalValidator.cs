@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// it arrives, and against the group when its turn comes, because the group may change while it waits.
 /// </summary>
 internal sealed class ProposalValidator(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, CommandTypeValidator types, CommandVersionGate version,
+    NodeState state, NodeOutput output, StateMachineProxy machine, CommandTypeValidator types, CommandVersionGate version,
     DiskReserveGate disks)
 {
     /// <summary>Checks a command by itself, and encodes it as a proposal of the current message's sender.</summary>
@@ -24,7 +24,7 @@ internal sealed class ProposalValidator(
         if (mustDecode && apply.Decoded is null)
         {
             // Nothing has shown that the replicas can read it.
-            refusal = new InvalidRequest($"send commands to {effects.Supervisor.Path.Name}, and not to its child");
+            refusal = new InvalidRequest($"send commands to {output.Supervisor.Path.Name}, and not to its child");
             return false;
         }
 
@@ -36,7 +36,7 @@ internal sealed class ProposalValidator(
             return false;
         }
 
-        proposal = new Proposal(EntryKind.Command, data, apply.Extensions, effects.Sender)
+        proposal = new Proposal(EntryKind.Command, data, apply.Extensions, output.Sender)
         {
             Decoded = size <= DecodedCommand.MaxBytes ? apply.Decoded?.Take() : null,
             DiskReserveAccess = apply.Decoded?.Value is { } command ? disks.Classify(command, apply.Extensions) : null,

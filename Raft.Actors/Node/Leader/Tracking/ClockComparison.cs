@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Workers;
@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Leader.Tracking;
 /// synchronization", 1989).
 /// </summary>
 internal sealed class ClockComparison(
-    NodeState state, NodeEffects effects, LeaderState leadership, Followers followers, GroupClock group)
+    NodeState state, NodeOutput output, LeaderState leadership, Followers followers, GroupClock group)
 {
     private readonly Dictionary<ServerId, Sample> _samples = [];
     private readonly LogRateLimiter _logLimiter = new();
@@ -59,7 +59,7 @@ internal sealed class ClockComparison(
         Problem = FindProblem(own);
         if (Problem is not null && _logLimiter.ShouldLog(state.Now, out _))
         {
-            effects.Logger.Warning("{Server} found that {Problem}", state.Name, Problem);
+            output.Logger.Warning("{Server} found that {Problem}", state.Name, Problem);
         }
     }
 

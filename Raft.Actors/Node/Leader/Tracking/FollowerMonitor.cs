@@ -2,9 +2,9 @@ using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Observation;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Leader.Tracking;
 /// Judges the health of a leader's followers, and reports their status to observers, metrics and operators.
 /// </summary>
 internal sealed class FollowerMonitor(
-    NodeState state, NodeEffects effects, StateMachineProxy machine, ReleaseReadiness release, LeaderState leadership,
+    NodeState state, NodeOutput output, StateMachineProxy machine, ReleaseReadiness release, LeaderState leadership,
     Followers followers, ObservationPublisher observations)
 {
     private readonly FollowerFailureDetector _failureDetector = new();
@@ -37,7 +37,7 @@ internal sealed class FollowerMonitor(
             switch (_failureDetector.Check(id, LastContactWith(follower), now, state.Settings.HeartbeatTimeout))
             {
                 case { } silentFor when silentFor > TimeSpan.Zero:
-                    effects.Logger.Info("{Server} lost contact with follower {Follower}", state.Name, id);
+                    output.Logger.Info("{Server} lost contact with follower {Follower}", state.Name, id);
                     observations.Publish(new HeartbeatFailed(group, self, id, silentFor));
                     break;
                 case not null:

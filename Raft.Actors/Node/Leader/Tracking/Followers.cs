@@ -1,13 +1,13 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>Manages a leader's followers for one term. Each follower has a replicator actor and a heartbeat actor.</summary>
-internal sealed class Followers(NodeState state, NodeEffects effects, LeaderState leadership, LeaderReport announced)
+internal sealed class Followers(NodeState state, NodeOutput output, LeaderState leadership, LeaderReport announced)
 {
     // Removed servers that have not yet learned of their removal.
     private readonly List<FollowerActors> _leaving = [];
@@ -31,13 +31,13 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         follower.KnownJournal.IsNone ? state.Configuration.Find(follower.Server.Id)?.Journal ?? default : follower.KnownJournal;
 
     /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="ResponseEndpointActor"/>).</summary>
-    public string NewName(ServerId follower) => $"{follower}-{effects.NewSecret()}-{leadership.Term}";
+    public string NewName(ServerId follower) => $"{follower}-{output.NewSecret()}-{leadership.Term}";
 
     /// <summary>
     /// Creates the <see cref="FollowerLink"/> with which a replication actor addresses a server during this term.
     /// </summary>
     public FollowerLink LinkTo(Server server) =>
-        new(state.Settings.Group, state.Self, server.Id, leadership.Term, effects.Resolve(server))
+        new(state.Settings.Group, state.Self, server.Id, leadership.Term, output.Resolve(server))
         {
             Identity = state.Identity.ForPeer(server.Id, state.Configuration),
             Address = server.Address,
@@ -70,7 +70,7 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
             if ((time - follower.NotifiedWriteTime).Duration() > state.Settings.Replication.ResponseTimeout / 4)
             {
                 follower.NotifiedWriteTime = time;
-                effects.Tell(follower.Replicator, new WriteTimeChanged(time));
+                output.Tell(follower.Replicator, new WriteTimeChanged(time));
             }
         }
     }
@@ -100,7 +100,7 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         var nextIndex = log.Log.LastIndex;
         var interval = settings.HeartbeatInterval;
         var timeout = settings.HeartbeatTimeout;
-        var remoting = effects.Remoting;
+        var remoting = output.Remoting;
         var replicator = Props.Create(() => new ReplicatorActor(link, remoting, settings, random, log, nextIndex));
         var wantsReports = settings.AreChecksEnabled || state.Identity.Build is not null;
         var report = announced;
@@ -108,12 +108,12 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         var name = NewName(server.Id);
         var follower = new FollowerActors(
             server,
-            effects.Spawn(replicator.On(settings.Dispatcher), $"replicator-{name}"),
-            effects.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
+            output.Spawn(replicator.On(settings.Dispatcher), $"replicator-{name}"),
+            output.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
         if (_round > 0)
         {
             // If this server is a voter, the reads in the current round may need its acknowledgement too.
-            effects.Tell(follower.Heartbeat, new BeginRound(_round));
+            output.Tell(follower.Heartbeat, new BeginRound(_round));
         }
 
         return follower;
@@ -142,7 +142,7 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
                 Members = Members.Remove(follower);
                 _leaving.Add(follower);
                 follower.RemovedAt = state.Configurations.LatestIndex;
-                effects.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
+                output.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
             }
             else if (server.Address != follower.Server.Address)
             {
@@ -209,12 +209,12 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         _published = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         foreach (var follower in Members)
         {
-            effects.Tell(follower.Replicator, _published);
+            output.Tell(follower.Replicator, _published);
         }
 
         foreach (var leaving in _leaving)
         {
-            effects.Tell(leaving.Replicator, _published);
+            output.Tell(leaving.Replicator, _published);
         }
     }
 
@@ -231,7 +231,7 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         var begin = new BeginRound(_round);
         foreach (var follower in Members)
         {
-            effects.Tell(follower.Heartbeat, begin);
+            output.Tell(follower.Heartbeat, begin);
         }
     }
 
@@ -241,14 +241,14 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
     /// </summary>
     public void OnReturned(FollowerReturned returned)
     {
-        effects.Logger.Info(
+        output.Logger.Info(
             "{Server} regained contact with {Follower} after {Duration}", state.Name, returned.Follower, returned.SilentFor);
         if (Find(returned.Follower) is { } follower)
         {
-            effects.Tell(follower.Replicator, returned);
+            output.Tell(follower.Replicator, returned);
             if (follower.Transfer is { } transfer)
             {
-                effects.Tell(transfer.Sender, returned);
+                output.Tell(transfer.Sender, returned);
             }
         }
     }
@@ -268,7 +268,7 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         var timing = new HeartbeatTiming(state.Settings.HeartbeatInterval, state.Settings.HeartbeatTimeout);
         foreach (var follower in Members.Concat(_leaving))
         {
-            effects.Tell(follower.Heartbeat, timing);
+            output.Tell(follower.Heartbeat, timing);
         }
     }
 
@@ -282,17 +282,17 @@ internal sealed class Followers(NodeState state, NodeEffects effects, LeaderStat
         announced = report;
         foreach (var follower in Members)
         {
-            effects.Tell(follower.Heartbeat, report);
+            output.Tell(follower.Heartbeat, report);
         }
     }
 
     private void Stop(FollowerActors follower)
     {
-        effects.Stop(follower.Replicator);
-        effects.Stop(follower.Heartbeat);
+        output.Stop(follower.Replicator);
+        output.Stop(follower.Heartbeat);
         if (follower.Transfer is { } transfer)
         {
-            effects.Stop(transfer.Sender);
+            output.Stop(transfer.Sender);
         }
     }
 }

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Log;

@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Leader.Tracking;
 /// entries.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    NodeState state, NodeEffects effects, ReplicaIntegrity integrity, LeaderState leadership, Followers followers,
+    NodeState state, NodeOutput output, ReplicaIntegrity integrity, LeaderState leadership, Followers followers,
     RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
 {
     /// <summary>Starts sending a snapshot to a follower that needs one, if a suitable snapshot exists.</summary>
@@ -39,7 +39,7 @@ internal sealed class SnapshotTransfers(
                 snapshots.TakeIfPossible();
             }
 
-            effects.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+            output.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
             return;
         }
 
@@ -53,9 +53,9 @@ internal sealed class SnapshotTransfers(
         {
             if (follower.Transfer is { } transfer)
             {
-                effects.Stop(transfer.Sender);
+                output.Stop(transfer.Sender);
                 follower.Transfer = null;
-                effects.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+                output.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
             }
         }
     }
@@ -71,11 +71,11 @@ internal sealed class SnapshotTransfers(
             if (follower.Transfer is { } transfer && retained.Newest is { } newest && transfer.Snapshot.Index < newest.Index
                 && HasNoProgress(transfer, follower))
             {
-                effects.Logger.Info(
+                output.Logger.Info(
                     "{Server} restarted the transfer to {Follower}, which had received nothing of the snapshot at index "
                         + "{OldIndex}, with the snapshot at index {Index}",
                     state.Name, follower.Server.Id, transfer.Snapshot.Index, newest.Index);
-                effects.Stop(transfer.Sender);
+                output.Stop(transfer.Sender);
                 Begin(follower, newest);
             }
         }
@@ -128,9 +128,9 @@ internal sealed class SnapshotTransfers(
         // A follower that still replicates the log asks for a snapshot only if it has no usable state.
         var isWithheld = !(follower.Progress?.MatchIndex >= state.Log.BaseIndex)
             && integrity.IsDisputedBy(follower.Server.Id, followers.JournalOf(follower));
-        if (isWithheld && effects.ShouldLog(follower.Server.Id, nameof(IsWithheld)))
+        if (isWithheld && output.ShouldLog(follower.Server.Id, nameof(IsWithheld)))
         {
-            effects.Logger.Warning(
+            output.Logger.Warning(
                 "{Server} withheld its snapshot from {Follower}, whose state may be the only correct one: {Dispute}",
                 state.Name,
                 follower.Server.Id,
@@ -148,7 +148,7 @@ internal sealed class SnapshotTransfers(
         var random = new Random(state.Random.Next());
         var props = Props.Create(() => new SnapshotSender(link, snapshot, store, settings, random));
         follower.Transfer = new Transfer(
-            effects.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),
+            output.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),
             snapshot,
             new SnapshotTransfer(snapshot.Index, 0, snapshot.Content.Bytes));
         follower.CatchUpFrom = null;
@@ -166,7 +166,7 @@ internal sealed class SnapshotTransfers(
     private void OnInstalled(FollowerActors follower, StoredSnapshot snapshot, JournalIdentity journal)
     {
         follower.CatchUpFrom = snapshot.Index;
-        effects.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index, journal));
+        output.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index, journal));
         var bytes = snapshot.Content.Bytes;
         observations.PublishSnapshotProgress(SnapshotActivity.Sent, follower.Server.Id, snapshot.Index, bytes, bytes);
         ReleaseRetainedEntries(follower);
@@ -177,7 +177,7 @@ internal sealed class SnapshotTransfers(
         var snapshot = ended.Snapshot;
         if (ended.IsUnreadable)
         {
-            effects.Logger.Error(
+            output.Logger.Error(
                 "{Server} failed to read its snapshot at index {Index} and will take a new one", state.Name, snapshot.Index);
             retained.Remove(snapshot);
         }
@@ -188,6 +188,6 @@ internal sealed class SnapshotTransfers(
         // Back off before the next transfer, and take a new snapshot meanwhile, because the follower may need a newer one.
         follower.NoTransferBefore = state.Now + state.Settings.Replication.MaxBackoff;
         snapshots.TakeIfPossible();
-        effects.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+        output.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
     }
 }

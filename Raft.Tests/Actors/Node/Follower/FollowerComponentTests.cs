@@ -17,15 +17,15 @@ public sealed class FollowerComponentTests
     public FollowerComponentTests()
     {
         State.Leader.Set(Server2);
-        _appendHandler = new AppendEntriesHandler(State, Effects, _fixture.Machine, _fixture.Retained, _fixture.Snapshots);
-        _heartbeatHandler = new HeartbeatHandler(State, Effects, _fixture.Machine, _fixture.Health, static () => 0);
-        var queries = new QueryDispatcher(State, Effects, _fixture.Machine.Shared.Queries);
-        _readHandler = new FollowerReadHandler(State, Effects, _fixture.Machine, _fixture.Health, queries, firstSequence: 100);
+        _appendHandler = new AppendEntriesHandler(State, Output, _fixture.Machine, _fixture.Retained, _fixture.Snapshots);
+        _heartbeatHandler = new HeartbeatHandler(State, Output, _fixture.Machine, _fixture.Health, static () => 0);
+        var queries = new QueryDispatcher(State, Output, _fixture.Machine.Shared.Queries);
+        _readHandler = new FollowerReadHandler(State, Output, _fixture.Machine, _fixture.Health, queries, firstSequence: 100);
     }
 
     private NodeState State => _fixture.State;
 
-    private RecordingEffects Effects => _fixture.Effects;
+    private RecordingOutput Output => _fixture.Output;
 
     private PeerHeader Leader => _fixture.HeaderFrom(Server2);
 
@@ -34,9 +34,9 @@ public sealed class FollowerComponentTests
     {
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 1, 1, Entries(2, 2), 9));
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 2, 2, Entries(3, 2), 9));
-        Assert.Equal((0, 0), (Effects.Take<AppendEntriesResponse>().Length, State.CommitIndex));
+        Assert.Equal((0, 0), (Output.Take<AppendEntriesResponse>().Length, State.CommitIndex));
         _fixture.FlushJournal();
-        Assert.Equal((3, 3), (Effects.TakeSingle<AppendEntriesResponse>().MatchIndex, State.CommitIndex));
+        Assert.Equal((3, 3), (Output.TakeSingle<AppendEntriesResponse>().MatchIndex, State.CommitIndex));
     }
 
     [Fact]
@@ -44,10 +44,10 @@ public sealed class FollowerComponentTests
     {
         _fixture.AppendUpTo(4);
         State.SetTermAndVote(3, default);
-        Effects.RecordInfo();
+        Output.RecordInfo();
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 3, 3, [], 0));
-        Assert.True(Effects.TakeSingle<AppendEntriesResponse>() is { Success: false, ConflictTerm: 2, ConflictIndex: 2 });
-        Assert.Contains(Effects.Logged, static line => line.Contains("rejected entries after 3/3 from n2"));
+        Assert.True(Output.TakeSingle<AppendEntriesResponse>() is { Success: false, ConflictTerm: 2, ConflictIndex: 2 });
+        Assert.Contains(Output.Logged, static line => line.Contains("rejected entries after 3/3 from n2"));
         _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 1, 1, Entries(2, 2, 3), 0));
         Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
     }
@@ -75,9 +75,9 @@ public sealed class FollowerComponentTests
         _heartbeatHandler.OnHeartbeat(new Heartbeat(Leader, 1));
         State.SetTermAndVote(3, default);
         _heartbeatHandler.OnHeartbeat(new Heartbeat(Leader, 2));
-        Assert.Equal(1, Effects.TakeSingle<HeartbeatResponse>().Sequence);
+        Assert.Equal(1, Output.TakeSingle<HeartbeatResponse>().Sequence);
         _fixture.FlushJournal();
-        Assert.Equal(2, Effects.TakeSingle<HeartbeatResponse>().Sequence);
+        Assert.Equal(2, Output.TakeSingle<HeartbeatResponse>().Sequence);
     }
 
     [Fact]
@@ -86,13 +86,13 @@ public sealed class FollowerComponentTests
         _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
         _readHandler.ProcessWaiting();
         _readHandler.ProcessWaiting();
-        _readHandler.OnReadIndexResponse(new ReadIndexResponse(Leader, Effects.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
+        _readHandler.OnReadIndexResponse(new ReadIndexResponse(Leader, Output.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
         _fixture.ApplyUpTo(2);
         _readHandler.ProcessWaiting();
-        Assert.Empty(Effects.Take<RunQueries>());
+        Assert.Empty(Output.Take<RunQueries>());
         _fixture.ApplyUpTo(3);
         _readHandler.ProcessWaiting();
-        Effects.TakeSingle<RunQueries>("machine");
+        Output.TakeSingle<RunQueries>("machine");
     }
 
     [Fact]
@@ -101,16 +101,16 @@ public sealed class FollowerComponentTests
         _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
         _fixture.Machine.Load(NodeComponentFixture.Snapshot(1, 9), libraryOnly: false);
         _readHandler.ProcessWaiting();
-        Assert.Matches("snapshot at index 9", Effects.TakeSingle<Unavailable>().Message);
+        Assert.Matches("snapshot at index 9", Output.TakeSingle<Unavailable>().Message);
     }
 
     [Fact]
     public void Request_is_forwarded_only_if_its_rules_allow_it()
     {
-        var forwarder = new RequestForwarder(State, Effects);
+        var forwarder = new RequestForwarder(State, Output);
         Assert.False(forwarder.TryForward(new BeginRestore(1, 1)));
         Assert.True(forwarder.TryForward(new TransferLeadership()));
-        Assert.IsType<TransferLeadership>(Effects.TakeSingle<ForwardedRequest>("n2").Request);
+        Assert.IsType<TransferLeadership>(Output.TakeSingle<ForwardedRequest>("n2").Request);
         Assert.Equal(0, forwarder.Count);
     }
 }

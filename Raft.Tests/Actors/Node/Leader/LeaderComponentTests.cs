@@ -25,10 +25,10 @@ public sealed class LeaderComponentTests
     public LeaderComponentTests()
     {
         State.Role = RaftRole.Leader;
-        _transfer = new LeadershipTransferTracker(State, Effects);
-        _restores = new RestoreRequests(State, Effects, _fixture.Machine, _fixture.Snapshots, _transfer);
+        _transfer = new LeadershipTransferTracker(State, Output);
+        _restores = new RestoreRequests(State, Output, _fixture.Machine, _fixture.Snapshots, _transfer);
         _leader = new LeaderRole(
-            State, Effects, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Health, _fixture.Retained,
+            State, Output, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Health, _fixture.Retained,
             _fixture.Snapshots, _fixture.Compactor, _fixture.Observations);
         _leader.Start([]);
         AcknowledgeHeartbeat(Server2);
@@ -38,7 +38,7 @@ public sealed class LeaderComponentTests
 
     private NodeState State => _fixture.State;
 
-    private RecordingEffects Effects => _fixture.Effects;
+    private RecordingOutput Output => _fixture.Output;
 
     private Capabilities OwnCapabilities => _fixture.Machine.Version.Capabilities;
 
@@ -49,7 +49,7 @@ public sealed class LeaderComponentTests
     {
         _leader.TryHandle(Command);
         _leader.SendPending();
-        Assert.Equal((3, false), (Effects.TakeSingle<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasPendingSends));
+        Assert.Equal((3, false), (Output.TakeSingle<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasPendingSends));
         AcknowledgeEntries(Server2);
         _leader.CommitIfDue();
         Assert.Equal(2, State.CommitIndex);
@@ -79,14 +79,14 @@ public sealed class LeaderComponentTests
         _fixture.Now += TimeSpan.FromMinutes(1);
         _leader.OnTick();
         Assert.Null(_leader.StepDownTerm);
-        Assert.Equal(2, Effects.Take<HeartbeatFailed>().Length);
+        Assert.Equal(2, Output.Take<HeartbeatFailed>().Length);
         _leader.OnTick();
         Assert.Equal(2, _leader.StepDownTerm);
 
         _leader.End();
         Assert.Equal(
-            [RaftOutcome.Unknown, RaftOutcome.NotDone], Effects.Take<RaftFailure>().Select(static failure => failure.Outcome));
-        Assert.Equal(Effects.Started.Except(["snapshots"]), Effects.Stopped);
+            [RaftOutcome.Unknown, RaftOutcome.NotDone], Output.Take<RaftFailure>().Select(static failure => failure.Outcome));
+        Assert.Equal(Output.Started.Except(["snapshots"]), Output.Stopped);
     }
 
     [Fact]
@@ -104,9 +104,9 @@ public sealed class LeaderComponentTests
         _leader.OnSettingsChanged();
 
         Assert.Null(_leader.StepDownTerm);
-        Assert.Single(Effects.Started, static name => name.StartsWith("heartbeat-n2-", StringComparison.Ordinal));
-        Assert.Single(Effects.Started, static name => name.StartsWith("heartbeat-n3-", StringComparison.Ordinal));
-        Assert.Empty(Effects.Stopped);
+        Assert.Single(Output.Started, static name => name.StartsWith("heartbeat-n2-", StringComparison.Ordinal));
+        Assert.Single(Output.Started, static name => name.StartsWith("heartbeat-n3-", StringComparison.Ordinal));
+        Assert.Empty(Output.Stopped);
     }
 
     [Fact]
@@ -117,13 +117,13 @@ public sealed class LeaderComponentTests
         _leader.TryHandle(new Read(new byte[1]));
         AcknowledgeHeartbeat(Server2, round: 1);
         _leader.Reads.ServeConfirmed();
-        Effects.TakeSingle<LeaderVerified>();
-        Assert.Empty(Effects.Take<RunQueries>());
+        Output.TakeSingle<LeaderVerified>();
+        Assert.Empty(Output.Take<RunQueries>());
 
         _leader.SendPending();
         AcknowledgeHeartbeat(Server3, round: 2);
         _leader.Reads.ServeConfirmed();
-        Effects.TakeSingle<RunQueries>();
+        Output.TakeSingle<RunQueries>();
     }
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class LeaderComponentTests
         var added = new ServerId("n4");
         _leader.TryHandle(new AddVoter(added, "akka.tcp://raft@n4:1"));
         Assert.False(State.Configuration.Contains(added));
-        Effects.SenderName = Effects.Started[^1];
+        Output.SenderName = Output.Started[^1];
         _leader.DispatchToComponents(new ServerProbed(2, HasResponded: true));
         CommitAll();
         AcknowledgeHeartbeat(added);
@@ -152,9 +152,9 @@ public sealed class LeaderComponentTests
 
         AcknowledgeEntries(added);
         _leader.Changes.PromoteIfCaughtUp();
-        Assert.Empty(Effects.Take<ConfigurationChanged>());
+        Assert.Empty(Output.Take<ConfigurationChanged>());
         CommitAll();
-        Assert.True(Effects.TakeSingle<ConfigurationChanged>("sender").Configuration.IsVoter(added));
+        Assert.True(Output.TakeSingle<ConfigurationChanged>("sender").Configuration.IsVoter(added));
     }
 
     [Fact]
@@ -166,7 +166,7 @@ public sealed class LeaderComponentTests
         _leader.Changes.ResumeIfQuorumChecked();
         Assert.True(State.Configuration.IsVoter(Server2));
         _leader.TryHandle(new RemoveServer(Server3));
-        Assert.Matches("n2 is being removed", Effects.TakeSingle<ConfigurationRefused>().Reason);
+        Assert.Matches("n2 is being removed", Output.TakeSingle<ConfigurationRefused>().Reason);
 
         AcknowledgeHeartbeat(Server3);
         _leader.Changes.ResumeIfQuorumChecked();
@@ -181,7 +181,7 @@ public sealed class LeaderComponentTests
 
         _leader.End();
 
-        Assert.Equal(RaftOutcome.NotDone, Effects.TakeSingle<NotLeader>().Outcome);
+        Assert.Equal(RaftOutcome.NotDone, Output.TakeSingle<NotLeader>().Outcome);
     }
 
     [Fact]
@@ -194,7 +194,7 @@ public sealed class LeaderComponentTests
         CommitAll();
         _leader.StepDownIfRemoved();
         Assert.Equal(2, _leader.StepDownTerm);
-        Effects.TakeSingle<TimeoutNow>();
+        Output.TakeSingle<TimeoutNow>();
     }
 
     [Fact]
@@ -203,29 +203,29 @@ public sealed class LeaderComponentTests
         _leader.TryHandle(Command);
         _leader.TryHandle(new TransferLeadership(Server2));
         _leader.TryHandle(Command);
-        Effects.TakeSingle<LeadershipTransferInProgress>();
+        Output.TakeSingle<LeadershipTransferInProgress>();
         Assert.Equal(0, CountTimeoutNow());
         CommitAll();
         Assert.Equal((1, 0), (CountTimeoutNow(), CountTimeoutNow()));
         _leader.OnTick();
         Assert.Equal(1, CountTimeoutNow());
         _transfer.OnTimeout();
-        Assert.Equal(RaftOutcome.Unknown, Effects.TakeSingle<LeadershipTransferFailed>().Outcome);
+        Assert.Equal(RaftOutcome.Unknown, Output.TakeSingle<LeadershipTransferFailed>().Outcome);
 
         int CountTimeoutNow()
         {
             _leader.TransferInitiator.SendTimeoutNowIfReady();
-            return Effects.Take<TimeoutNow>("n2").Length;
+            return Output.Take<TimeoutNow>("n2").Length;
         }
     }
 
     [Fact]
     public void Leadership_transfer_from_an_earlier_term_fails_when_a_new_one_starts()
     {
-        _transfer.Begin(Server2, Effects.Address("first"));
+        _transfer.Begin(Server2, Output.Address("first"));
         State.SetTermAndVote(3, Server1);
-        _transfer.Begin(Server3, Effects.Address("second"));
-        Effects.TakeSingle<LeadershipTransferFailed>("first");
+        _transfer.Begin(Server3, Output.Address("second"));
+        Output.TakeSingle<LeadershipTransferFailed>("first");
     }
 
     [Fact]
@@ -253,7 +253,7 @@ public sealed class LeaderComponentTests
         Assert.Equal(isRefused ? 0 : 1, _proposals.WaitingCount);
         if (isRefused)
         {
-            Effects.TakeSingle<CommandOutOfOrder>();
+            Output.TakeSingle<CommandOutOfOrder>();
         }
     }
 
@@ -264,7 +264,7 @@ public sealed class LeaderComponentTests
         AcknowledgeHeartbeat(Server2);
         _leader.OnTick();
         _leader.TryHandle(Command with { MinimumVersion = 1 });
-        Assert.Matches("n3 supports 0", Effects.TakeSingle<CommandNotSupported>().Message);
+        Assert.Matches("n3 supports 0", Output.TakeSingle<CommandNotSupported>().Message);
         AcknowledgeHeartbeat(Server3);
         _leader.OnTick();
         Assert.Equal(1, State.Configuration.StateMachineVersion);
@@ -275,7 +275,7 @@ public sealed class LeaderComponentTests
     {
         State.Append(Entry(3, 2, bytes: 16 * 1024 * 1024));
         State.Append(Entry(4, 2));
-        var reader = new LogReader(State.Settings, ActorRefs.Nobody, _fixture.Effects.Spawn);
+        var reader = new LogReader(State.Settings, ActorRefs.Nobody, _fixture.Output.Spawn);
         var types = new CommandTypeValidator(State, _fixture.Machine, _leader.Followers, reader);
         var other = OwnCapabilities.With(stateMachineVersion: 9);
         var change = new PendingChange(new DemoteVoter(Server2), ActorRefs.Nobody);
@@ -293,7 +293,7 @@ public sealed class LeaderComponentTests
         _fixture.Machine.StopAt(NodeComponentFixture.FaultAt(3));
         AcknowledgeHeartbeat(Server2, stoppedAt: 3);
         _leader.TryHandle(new SkipEntry(3, 2));
-        Assert.Matches("n3", Effects.TakeSingle<SkipRefused>().Reason);
+        Assert.Matches("n3", Output.TakeSingle<SkipRefused>().Reason);
         AcknowledgeHeartbeat(Server3, stoppedAt: 3);
         _leader.TryHandle(new SkipEntry(3, 2));
         Assert.Equal(EntryKind.SkipEntry, State.Log[4].Kind);
@@ -304,9 +304,9 @@ public sealed class LeaderComponentTests
     {
         _leader.TryHandle(new CompleteRestore(7));
         _leader.TryHandle(new CompleteRestore(7));
-        Effects.TakeSingle<CheckReplacement>();
+        Output.TakeSingle<CheckReplacement>();
         _restores.OnReplacementChecked(new ReplacementChecked(7, null, IsValidated: true), admission: null);
-        Assert.Equal((2, 2), (Effects.Take<NotLeader>().Length, State.Log.LastIndex));
+        Assert.Equal((2, 2), (Output.Take<NotLeader>().Length, State.Log.LastIndex));
     }
 
     [Fact]

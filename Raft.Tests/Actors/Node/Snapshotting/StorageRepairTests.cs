@@ -1,5 +1,5 @@
 using Akka.Persistence;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Storage.Scrubbing;
 using Raft.Actors.Storage.Snapshots;
@@ -26,7 +26,7 @@ public sealed class StorageRepairTests
 
         CreateRepair(fixture).Start();
 
-        Assert.Equal(isScheduled, fixture.Effects.IsTimerActive(NodeTick.Scrub));
+        Assert.Equal(isScheduled, fixture.Output.IsTimerActive(NodeTick.Scrub));
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class StorageRepairTests
 
         Assert.Null(_repair.Damage);
         Assert.DoesNotContain(damaged, _fixture.Retained.Recorded);
-        Assert.Equal(damaged, _fixture.Effects.TakeSingle<DeleteDamagedSnapshot>().Snapshot);
+        Assert.Equal(damaged, _fixture.Output.TakeSingle<DeleteDamagedSnapshot>().Snapshot);
     }
 
     [Fact]
@@ -70,15 +70,15 @@ public sealed class StorageRepairTests
         _repair.OnSegmentDamaged(new SegmentDamaged("segment", LastSequenceNr: 2, "checksum"));
         _repair.RepairIfDue();
         CompleteSnapshot();
-        Assert.Equal((0, null), (_fixture.Effects.DeletedTo, _fixture.Snapshots.Pending));
+        Assert.Equal((0, null), (_fixture.Output.DeletedTo, _fixture.Snapshots.Pending));
 
         _fixture.ApplyUpTo(7);
         _repair.RepairIfDue();
         CompleteSnapshot();
-        Assert.InRange(_fixture.Effects.DeletedTo, 2, long.MaxValue);
+        Assert.InRange(_fixture.Output.DeletedTo, 2, long.MaxValue);
         Assert.NotNull(_repair.Damage);
 
-        _fixture.Compactor.OnDeleted(new DeleteMessagesSuccess(_fixture.Effects.DeletedTo));
+        _fixture.Compactor.OnDeleted(new DeleteMessagesSuccess(_fixture.Output.DeletedTo));
         _repair.RepairIfDue();
         Assert.Null(_repair.Damage);
     }
@@ -94,7 +94,7 @@ public sealed class StorageRepairTests
         _repair.RepairIfDue();
         CompleteSnapshot();
 
-        Assert.Equal((0, 5), (_fixture.Effects.DeletedTo, _fixture.State.Log.BaseIndex));
+        Assert.Equal((0, 5), (_fixture.Output.DeletedTo, _fixture.State.Log.BaseIndex));
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class StorageRepairTests
         _repair.RepairIfDue();
         CompleteSnapshot();
 
-        _fixture.Compactor.OnDeleteFailed(new DeleteMessagesFailure(new IOException("read-only"), _fixture.Effects.DeletedTo));
+        _fixture.Compactor.OnDeleteFailed(new DeleteMessagesFailure(new IOException("read-only"), _fixture.Output.DeletedTo));
         _repair.RepairIfDue();
         Assert.False(_fixture.Compactor.IsDeleting);
 
@@ -117,7 +117,7 @@ public sealed class StorageRepairTests
     }
 
     private static StorageRepair CreateRepair(NodeComponentFixture fixture) =>
-        new(fixture.State, fixture.Effects, fixture.Machine, fixture.Retained, fixture.Snapshots, fixture.Compactor);
+        new(fixture.State, fixture.Output, fixture.Machine, fixture.Retained, fixture.Snapshots, fixture.Compactor);
 
     private void CompleteSnapshot()
     {

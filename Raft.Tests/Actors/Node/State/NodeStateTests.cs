@@ -1,8 +1,8 @@
 using Raft.Actors.Node;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
@@ -20,7 +20,7 @@ public sealed class NodeStateTests
 
     private NodeState State => _fixture.State;
 
-    private RecordingEffects Effects => _fixture.Effects;
+    private RecordingOutput Output => _fixture.Output;
 
     [Fact]
     public void Term_is_durable_only_after_the_journal_flush()
@@ -54,7 +54,7 @@ public sealed class NodeStateTests
     public void Recovery_rejects_entries_without_a_group_identity_and_sequence_gaps()
     {
         var empty = new NodeComponentFixture(isEmpty: true);
-        var recovery = new JournalRecovery(empty.State, empty.Effects, empty.Retained, empty.Compactor);
+        var recovery = new JournalRecovery(empty.State, empty.Output, empty.Retained, empty.Compactor);
         recovery.Replay(1, new EntriesAppended(Entries(1, 1, 1)));
         Assert.Matches("no group identity", Assert.Throws<InvalidOperationException>(recovery.Validate).Message);
         recovery.Replay(2, new JournalIdentified(new JournalIdentity(1), new GroupIdentity(1)));
@@ -74,10 +74,10 @@ public sealed class NodeStateTests
 
         empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server3), null));
         empty.Bootstrapper.CompleteIfBootstrapped();
-        Assert.Empty(empty.Effects.Take<ConfigurationChanged>());
+        Assert.Empty(empty.Output.Take<ConfigurationChanged>());
         Assert.True(empty.FlushJournal() is [JournalIdentified { Group.IsNone: false }, EntriesAppended]);
-        Assert.Equal(1, empty.Effects.TakeSingle<ConfigurationChanged>().Index);
-        Assert.Equal(2, empty.Effects.Take<BootstrapEntryWritten>().Length);
+        Assert.Equal(1, empty.Output.TakeSingle<ConfigurationChanged>().Index);
+        Assert.Equal(2, empty.Output.Take<BootstrapEntryWritten>().Length);
     }
 
     [Theory]
@@ -105,29 +105,29 @@ public sealed class NodeStateTests
         empty.State.Append(ConfigurationEntry(1, 1, NodeComponentFixture.ThreeVoters));
         empty.Bootstrapper.CompleteIfBootstrapped();
         empty.FlushJournal();
-        empty.Effects.TakeSingle<ConfigurationRefused>();
+        empty.Output.TakeSingle<ConfigurationRefused>();
     }
 
     [Fact]
     public void Campaign_ignores_a_vote_from_another_journal_and_stops_its_response_endpoint()
     {
-        var campaign = new Campaign(State, Effects);
+        var campaign = new Campaign(State, Output);
         campaign.Start(State.Configuration.Voters);
         campaign.Broadcast("votes", to => new RequestVote(State.HeaderTo(to), 1, 1, false));
-        Assert.Equal([Server2, Server3], Effects.Take<RequestVote>().Select(static request => request.Header.To));
+        Assert.Equal([Server2, Server3], Output.Take<RequestVote>().Select(static request => request.Header.To));
         campaign.RecordOwnVote();
         campaign.RecordVote(_fixture.HeaderFrom(Server2, new JournalIdentity(9)), granted: true);
         Assert.False(campaign.HasMajority);
         campaign.RecordVote(_fixture.HeaderFrom(Server3), granted: true);
         Assert.True(campaign.HasMajority);
         campaign.End();
-        Assert.Equal(["votes-0000000000000001"], Effects.Stopped);
+        Assert.Equal(["votes-0000000000000001"], Output.Stopped);
     }
 
     [Fact]
     public void Campaign_reports_how_late_its_election_timer_is()
     {
-        var campaign = new Campaign(State, Effects);
+        var campaign = new Campaign(State, Output);
         campaign.StartElectionTimer(TimeSpan.FromSeconds(1));
         _fixture.Now += TimeSpan.FromSeconds(5);
         Assert.InRange(campaign.TimerLag.TotalSeconds, 3, 4);
@@ -136,17 +136,17 @@ public sealed class NodeStateTests
     [Fact]
     public void Unsolicited_response_is_rejected_and_logged_once()
     {
-        var (validator, vote) = (new PeerValidator(State, Effects), new VoteResponse(_fixture.HeaderFrom(Server2), true));
+        var (validator, vote) = (new PeerValidator(State, Output), new VoteResponse(_fixture.HeaderFrom(Server2), true));
         Assert.False(validator.TryReject(vote, wasSolicited: true));
         Assert.True(validator.TryReject(vote, wasSolicited: false));
         Assert.True(validator.TryReject(vote, wasSolicited: false));
-        Assert.Single(Effects.Logged);
+        Assert.Single(Output.Logged);
     }
 
     [Fact]
     public void Removed_member_shuts_down_only_once_its_removal_is_committed()
     {
-        var membership = new LocalMembership(State, Effects);
+        var membership = new LocalMembership(State, Output);
         membership.OnCommitted(1, NodeComponentFixture.ThreeVoters);
         State.Append(ConfigurationEntry(2, 2, NodeComponentFixture.ThreeVoters.Without(Server1)));
         Assert.False(membership.ShouldShutDown);
@@ -161,7 +161,7 @@ public sealed class NodeStateTests
         State.SetTermAndVote(3, default);
         _fixture.Observations.PublishChanges();
         _fixture.Observations.PublishChanges();
-        Assert.Equal([2, 3], Effects.Take<RoleChanged>().Select(static changed => changed.Term));
+        Assert.Equal([2, 3], Output.Take<RoleChanged>().Select(static changed => changed.Term));
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class NodeStateTests
     {
         var reports = new NodeStatusReporter(
             State, _fixture.Machine, _fixture.Health, _fixture.Retained, new ProposalQueue(new()),
-            new PeerLinks(State, new Campaign(State, _fixture.Effects)));
+            new PeerLinks(State, new Campaign(State, _fixture.Output)));
         Assert.Null(reports.Status(null).NotServing);
         _fixture.Machine.MarkStateMissing();
         Assert.Matches("it has no state", reports.Status(null).NotServing);
@@ -186,9 +186,9 @@ public sealed class NodeStateTests
         _fixture.Machine.DispatchCommitted([]);
         _fixture.Machine.QueryVersionIfUnsupported();
         _fixture.Machine.QueryVersionIfUnsupported();
-        Effects.TakeSingle<GetSupportedVersion>();
+        Output.TakeSingle<GetSupportedVersion>();
         _fixture.Machine.OnVersionReported(1);
-        Assert.Equal([1, 4], Effects.Take<ApplyCommitted>().Select(static message => message.CommitIndex));
+        Assert.Equal([1, 4], Output.Take<ApplyCommitted>().Select(static message => message.CommitIndex));
     }
 
     [Fact]
@@ -196,15 +196,15 @@ public sealed class NodeStateTests
     {
         _fixture.AppendUpTo(2);
         _fixture.CreateFaultHandler().OnFault(NodeComponentFixture.FaultAt(2));
-        var faults = _fixture.CreateFaultHandler(Effects.TakeSingle<NodeFailed>("supervisor").Entries);
+        var faults = _fixture.CreateFaultHandler(Output.TakeSingle<NodeFailed>("supervisor").Entries);
         faults.OnFault(NodeComponentFixture.FaultAt(2));
         State.Append(new LogEntry(3, 2, EntryKind.SkipEntry, SkippedEntry.Encode(2, 2), default, 0));
         _fixture.FlushJournal();
         faults.RebuildIfSkipped();
-        Assert.Empty(Effects.Take<NodeFailed>());
+        Assert.Empty(Output.Take<NodeFailed>());
 
         State.CommitUpTo(3);
         faults.RebuildIfSkipped();
-        Assert.True(Effects.TakeSingle<NodeFailed>().IsIntentional);
+        Assert.True(Output.TakeSingle<NodeFailed>().IsIntentional);
     }
 }

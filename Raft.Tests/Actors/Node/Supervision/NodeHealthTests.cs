@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Settings;

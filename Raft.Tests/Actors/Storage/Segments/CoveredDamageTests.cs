@@ -98,7 +98,7 @@ public sealed class CoveredDamageTests : IDisposable
     public void Node_recovers_every_entry_of_a_journal_that_starts_right_after_its_snapshot()
     {
         var node = new NodeComponentFixture(isEmpty: true);
-        var recovery = new JournalRecovery(node.State, node.Effects, node.Retained, node.Compactor);
+        var recovery = new JournalRecovery(node.State, node.Output, node.Retained, node.Compactor);
 
         recovery.Replay(5, EntryAt(5));
         recovery.Replay(6, EntryAt(6));

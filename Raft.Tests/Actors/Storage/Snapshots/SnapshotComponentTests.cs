@@ -19,38 +19,38 @@ public sealed class SnapshotComponentTests
     public SnapshotComponentTests()
     {
         var received = new ReceivedState(
-            State, Effects, _fixture.Machine, _fixture.Integrity, _fixture.CreateFaultHandler(), _fixture.Snapshots,
-            new LocalMembership(State, Effects));
+            State, Output, _fixture.Machine, _fixture.Integrity, _fixture.CreateFaultHandler(), _fixture.Snapshots,
+            new LocalMembership(State, Output));
         _installer = new SnapshotInstaller(
-            State, Effects, _fixture.Retained, _fixture.Snapshots, received, _fixture.Observations);
-        _cleaner = new SnapshotCleaner(State, Effects, _fixture.Retained, _fixture.Snapshots);
+            State, Output, _fixture.Retained, _fixture.Snapshots, received, _fixture.Observations);
+        _cleaner = new SnapshotCleaner(State, Output, _fixture.Retained, _fixture.Snapshots);
     }
 
     private NodeState State => _fixture.State;
 
-    private RecordingEffects Effects => _fixture.Effects;
+    private RecordingOutput Output => _fixture.Output;
 
     [Fact]
     public void Snapshot_starts_and_takes_effect_only_after_its_journal_events_are_durable()
     {
         _fixture.ApplyUpTo(5);
         _fixture.Snapshots.OnTakeSnapshot();
-        Assert.Empty(Effects.Take<TakeView>());
+        Assert.Empty(Output.Take<TakeView>());
         _fixture.FlushJournal();
-        _fixture.Snapshots.OnStored(NodeComponentFixture.Snapshot(Effects.TakeSingle<TakeView>().Number, 5));
+        _fixture.Snapshots.OnStored(NodeComponentFixture.Snapshot(Output.TakeSingle<TakeView>().Number, 5));
         Assert.Null(_fixture.Retained.Newest);
         _fixture.FlushJournal();
-        Assert.Equal((5, 5), (Effects.TakeSingle<SnapshotTaken>().Index, _fixture.Retained.NewestIndex));
+        Assert.Equal((5, 5), (Output.TakeSingle<SnapshotTaken>().Index, _fixture.Retained.NewestIndex));
     }
 
     [Fact]
     public void Installed_snapshot_replaces_the_log_and_is_acknowledged_after_the_flush()
     {
         _installer.OnStored(BeginReceiving());
-        Assert.Equal((9, 0, 0), (State.Log.BaseIndex, State.CommitIndex, Effects.Take<InstallSnapshotResponse>().Length));
+        Assert.Equal((9, 0, 0), (State.Log.BaseIndex, State.CommitIndex, Output.Take<InstallSnapshotResponse>().Length));
         _fixture.FlushJournal();
-        Assert.Equal((InstallStatus.Installed, 9), (Effects.TakeSingle<InstallSnapshotResponse>().Status, State.CommitIndex));
-        Effects.TakeSingle<LoadState>("machine");
+        Assert.Equal((InstallStatus.Installed, 9), (Output.TakeSingle<InstallSnapshotResponse>().Status, State.CommitIndex));
+        Output.TakeSingle<LoadState>("machine");
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class SnapshotComponentTests
     public void Unreadable_snapshot_falls_back_to_an_older_one_and_is_kept_for_the_next_restart()
     {
         var (older, newer) = (_fixture.TakeSnapshotAt(2), _fixture.TakeSnapshotAt(3));
-        var loader = new SnapshotSelector(State, Effects, _fixture.Retained, _fixture.Machine);
+        var loader = new SnapshotSelector(State, Output, _fixture.Retained, _fixture.Machine);
         loader.LoadTrusted(newer);
         loader.OnLoadFailed(new StateLoadFailed(newer, "damaged"));
         Assert.Equal(older, _fixture.Machine.Loading);
@@ -98,7 +98,7 @@ public sealed class SnapshotComponentTests
         Assert.Equal(4, State.Log.BaseIndex);
         _fixture.Compactor.CompactIfDue([], archived: null);
         Assert.Equal(9, State.Log.BaseIndex);
-        Assert.NotEqual(0, Effects.DeletedTo);
+        Assert.NotEqual(0, Output.DeletedTo);
     }
 
     [Fact]
@@ -128,6 +128,6 @@ public sealed class SnapshotComponentTests
     private long[]? RunCleanup()
     {
         _cleaner.SweepIfDue([]);
-        return Effects.Take<SweepSnapshots>() is [var sweep] ? [.. sweep.Retained] : null;
+        return Output.Take<SweepSnapshots>() is [var sweep] ? [.. sweep.Retained] : null;
     }
 }

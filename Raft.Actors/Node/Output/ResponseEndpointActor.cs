@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Effects;
+namespace Raft.Actors.Node.Output;
 
 /// <summary>
 /// Wraps a peer's response that reached the node through a <see cref="ResponseEndpointActor"/>, which proves that it was

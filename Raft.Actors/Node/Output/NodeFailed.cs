@@ -1,6 +1,6 @@
 using Raft.Actors.StateMachine.Replica.Messages;
 
-namespace Raft.Actors.Node.Effects;
+namespace Raft.Actors.Node.Output;
 
 /// <summary>
 /// Notifies the supervisor that the node is about to stop, with the reason and the response for clients whose entries have an

@@ -3,13 +3,13 @@ using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Effects;
+namespace Raft.Actors.Node.Output;
 
 /// <summary>
-/// The side effects available to the node's components: messages, child actors, timers and logging. The node implements it
+/// What the node's components may do to the outside: messages, child actors, timers and logging. The node implements it
 /// with its actor context; tests record the calls instead.
 /// </summary>
-internal abstract class NodeEffects(NodeState state)
+internal abstract class NodeOutput(NodeState state)
 {
     private readonly LogRateLimiter _logLimiter = new();
 

@@ -1,14 +1,14 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Effects;
+namespace Raft.Actors.Node.Output;
 
 /// <summary>
 /// An unguessable reply address for one kind of peer request. Anyone who can reach the port could forge a response, and a
 /// forged vote could elect a second leader. Each request is therefore sent from a child actor with a random name, so only its
 /// recipient or an eavesdropper can respond. Servers always respond to the sender of a request.
 /// </summary>
-internal sealed class ResponseEndpoint(NodeState state, NodeEffects effects)
+internal sealed class ResponseEndpoint(NodeState state, NodeOutput output)
 {
     private IActorRef _actor = ActorRefs.Nobody;
 
@@ -19,8 +19,8 @@ internal sealed class ResponseEndpoint(NodeState state, NodeEffects effects)
     {
         if (_actor.IsNobody())
         {
-            _actor = effects.Spawn(
-                ResponseEndpointActor.Props.On(state.Settings.Dispatcher), $"{requestName}-{effects.NewSecret()}");
+            _actor = output.Spawn(
+                ResponseEndpointActor.Props.On(state.Settings.Dispatcher), $"{requestName}-{output.NewSecret()}");
         }
 
         return _actor;
@@ -31,7 +31,7 @@ internal sealed class ResponseEndpoint(NodeState state, NodeEffects effects)
     {
         if (!_actor.IsNobody())
         {
-            effects.Stop(_actor);
+            output.Stop(_actor);
             _actor = ActorRefs.Nobody;
         }
     }

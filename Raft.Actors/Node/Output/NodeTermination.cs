@@ -1,9 +1,9 @@
-namespace Raft.Actors.Node.Effects;
+namespace Raft.Actors.Node.Output;
 
 /// <summary>
 /// Tracks how this incarnation of the node ends, and provides the failures that are returned to pending requests.
 /// </summary>
-internal sealed class NodeTermination(NodeEffects effects)
+internal sealed class NodeTermination(NodeOutput output)
 {
     private Func<long, RaftFailure> _unknownOutcome = static _ => new ShuttingDown(RaftOutcome.Unknown);
 
@@ -22,7 +22,7 @@ internal sealed class NodeTermination(NodeEffects effects)
     public void Fail(NodeFailed failure, RaftFailure notDone)
     {
         ReportFailure(failure, notDone);
-        effects.Stop(effects.Self);
+        output.Stop(output.Self);
     }
 
     /// <summary>
@@ -33,7 +33,7 @@ internal sealed class NodeTermination(NodeEffects effects)
         HasFailed = true;
         _unknownOutcome = failure.UnknownOutcome;
         NotDone = notDone;
-        effects.Tell(effects.Supervisor, failure);
+        output.Tell(output.Supervisor, failure);
     }
 
     /// <summary>Returns the failure for a client whose entry may still be applied.</summary>

@@ -1,13 +1,13 @@
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Effects;
+namespace Raft.Actors.Node.Output;
 
 /// <summary>
 /// Publishes events to observers (as in hashicorp/raft) through the supervisor, which holds the subscriptions. After each
 /// message it compares the node's state with the last published state, so code that changes the role or term does not have to
 /// publish anything. It never changes the node's state.
 /// </summary>
-internal sealed class ObservationPublisher(NodeState state, NodeEffects effects)
+internal sealed class ObservationPublisher(NodeState state, NodeOutput output)
 {
     private ObservedState _published = ObservedState.Unknown(state.Settings.Group, state.Self);
 
@@ -47,7 +47,7 @@ internal sealed class ObservationPublisher(NodeState state, NodeEffects effects)
     public void Publish(RaftObservation observation)
     {
         _published = _published.After(observation);
-        effects.Tell(effects.Supervisor, observation);
+        output.Tell(output.Supervisor, observation);
     }
 
     /// <summary>Publishes snapshot progress to the observers.</summary>

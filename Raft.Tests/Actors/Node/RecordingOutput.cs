@@ -1,11 +1,11 @@
 using Akka.Event;
-using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 
 namespace Raft.Tests.Actors.Node;
 
 /// <summary>An outbox without actors that records what the node's components send, start, stop and log.</summary>
-internal sealed class RecordingEffects(NodeState state) : NodeEffects(state), ITimerScheduler
+internal sealed class RecordingOutput(NodeState state) : NodeOutput(state), ITimerScheduler
 {
     private readonly List<(string To, object Message)> _sent = [];
     private readonly Dictionary<string, IActorRef> _addresses = [];

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Effects;
+namespace Raft.Actors.Node.Output;
 
 /// <summary>The timer ticks and other messages that the node sends to itself.</summary>
 internal enum NodeTick
