@@ -12,13 +12,11 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
     /// <summary>The internal route of every request for a key. It does not contain the key itself.</summary>
     public const string KeyRoute = "/kv/key";
 
-    /// <summary>
-    /// The header with the key's version, which is the revision of its last write. Despite the name, it is not a log index.
-    /// </summary>
-    public const string IndexHeader = "X-Raft-Index";
+    /// <summary>The header with the key's version, which is the revision of its last write.</summary>
+    public const string RevisionHeader = "X-Raft-Revision";
 
-    /// <summary>The header with the applied index of the replica that served the read.</summary>
-    public const string AppliedHeader = "X-Raft-Applied-Index";
+    /// <summary>The header with the applied revision of the replica that served the read.</summary>
+    public const string AppliedHeader = "X-Raft-Applied-Revision";
 
     /// <summary>
     /// The header with the maximum staleness of the result in milliseconds, sent with <c>consistency=bounded</c>.
@@ -158,7 +156,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
         }
 
         context.Response.Headers.ETag = $"\"{value.Version}\"";
-        context.Response.Headers[IndexHeader] = Text(value.Version);
+        context.Response.Headers[RevisionHeader] = Text(value.Version);
         if (value.TimeToLive is { } timeToLive)
         {
             context.Response.Headers[TimeToLiveHeader] = Text(timeToLive);
@@ -290,7 +288,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
         {
             case KeyValueResultKind.Written:
                 context.Response.Headers.ETag = $"\"{result.Version}\"";
-                context.Response.Headers[IndexHeader] = Text(result.Version);
+                context.Response.Headers[RevisionHeader] = Text(result.Version);
                 await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,
@@ -303,7 +301,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                     });
                 break;
             case KeyValueResultKind.Deleted:
-                context.Response.Headers[IndexHeader] = Text(result.Version);
+                context.Response.Headers[RevisionHeader] = Text(result.Version);
                 await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,

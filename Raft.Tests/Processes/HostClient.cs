@@ -162,7 +162,7 @@ internal sealed class HostClient : IDisposable
 
             if (!document.RootElement.GetProperty("truncated").GetBoolean())
             {
-                return new HostListing(keys, IndexOf(response, "X-Raft-Applied-Index"));
+                return new HostListing(keys, IndexOf(response, "X-Raft-Applied-Revision"));
             }
         }
     }
@@ -209,7 +209,7 @@ internal sealed class HostClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static long IndexOf(HttpResponseMessage response, string header = "X-Raft-Index") =>
+    private static long IndexOf(HttpResponseMessage response, string header = "X-Raft-Revision") =>
         response.Headers.TryGetValues(header, out var values) ? long.Parse(values.Single(), CultureInfo.InvariantCulture) : 0;
 
     public async Task<HostResponse> GetPathAsync(string path)

@@ -24,7 +24,7 @@ public sealed class HttpKeyValueTests
         Assert.Equal("\"1\"", put.Headers.ETag!.Tag);
         Assert.Equal([0, 255, 10], await get.Content.ReadAsByteArrayAsync());
         Assert.Equal("\"1\"", get.Headers.ETag!.Tag);
-        Assert.Equal("1", get.Headers.GetValues("X-Raft-Index").Single());
+        Assert.Equal("1", get.Headers.GetValues("X-Raft-Revision").Single());
         Assert.Equal("application/octet-stream", get.Content.Headers.ContentType!.MediaType);
 
         // Browsers and proxies must not serve cached values.
@@ -306,7 +306,7 @@ public sealed class HttpKeyValueTests
         Assert.False(second.GetProperty("truncated").GetBoolean());
 
         // A client can list the keys and then watch them from the next index.
-        Assert.Equal("4", list.Headers.GetValues("X-Raft-Applied-Index").Single());
+        Assert.Equal("4", list.Headers.GetValues("X-Raft-Applied-Revision").Single());
     }
 
     [Fact]
