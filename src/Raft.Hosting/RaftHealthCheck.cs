@@ -94,7 +94,7 @@ internal sealed record RaftHealthCheck(
         }
         catch (RaftRequestException error)
         {
-            return QuarantinedPeers.Of(runtime.ActorSystem).Explain($"no server has responded to this client: {error.Message}");
+            return RemoteQuarantines.Of(runtime.ActorSystem).Explain($"no server has responded to this client: {error.Message}");
         }
     }
 

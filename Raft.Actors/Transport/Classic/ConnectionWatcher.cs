@@ -23,7 +23,7 @@ internal sealed class ConnectionWatcher : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case AssociationEvent refused when QuarantinedPeers.Of(Context.System).IsBypassed(refused.RemoteAddress):
+            case AssociationEvent refused when RemoteQuarantines.Of(Context.System).IsBypassed(refused.RemoteAddress):
                 // Each of the application's messages opens and loses a connection, which Raft does not use.
                 break;
             case DisassociatedEvent closed:

@@ -29,7 +29,7 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     private readonly InboundFilter? _filter;
     private readonly ReconnectBackoff _backoff = new();
     private readonly bool _hasAdapters;
-    private QuarantineBypass? _bypass;
+    private RemoteQuarantineBypass? _bypass;
 
     /// <summary>Creates the transport. Called by Akka.Remote.</summary>
     /// <param name="system">The actor system.</param>
@@ -64,7 +64,7 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
         _filter?.SetLocalAddress(address);
 
         // An adapter must see every message.
-        _bypass = new QuarantineBypass(System, address, _hasAdapters ? null : _inner as SocketTransport, OnClosedAsync)
+        _bypass = new RemoteQuarantineBypass(System, address, _hasAdapters ? null : _inner as SocketTransport, OnClosedAsync)
         {
             NextDelay = new ReconnectBackoff().NextDelay,
         };
@@ -114,7 +114,7 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
     private Task OnClosedAsync(Address remote)
     {
         var address = InboundFilter.ToActorSystemAddress(remote);
-        return QuarantinedPeers.Of(System).IsBypassed(address)
+        return RemoteQuarantines.Of(System).IsBypassed(address)
             ? Task.CompletedTask
             : PeerWatch.Of(System).OnClosedAsync(address.ToString(), () => IsReachableAsync(remote));
     }

@@ -107,6 +107,6 @@ internal sealed class SplitBrainResolverFeature(string? role) : LeaseFeature(
                 }
                 """,
                 HoconAddMode.Prepend)
-            .WithActors(static (system, _) => system.ActorOf<QuarantineListener>("raft-quarantine-listener"));
+            .WithActors(static (system, _) => system.ActorOf<RemoteQuarantineListener>("raft-quarantine-listener"));
     }
 }

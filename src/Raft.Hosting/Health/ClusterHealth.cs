@@ -46,7 +46,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             var verdict = Troubled is { } group
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
-            var cause = Troubled?.Quarantine is { } quarantine ? $"{quarantine}." : null;
+            var cause = Troubled?.RemoteQuarantine is { } quarantine ? $"{quarantine}." : null;
             string?[] sentences = [verdict, cause, .. Backfills, ArchiveMismatch, FailedCheck];
             return string.Join(' ', sentences.OfType<string>());
         }
@@ -95,7 +95,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var report = process?.ReportOf(group);
         health = health with
         {
-            Quarantine = QuarantinedPeers.Of(system).FindProblem(),
+            RemoteQuarantine = RemoteQuarantines.Of(system).FindProblem(),
             OtherHistory = report?.OtherHistory,
             Nonmembers = health.Members.Length == 1 ? report?.Nonmembers : null,
         };

@@ -62,7 +62,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     public string? OtherHistory { get; init; }
 
     /// <summary>Describes a quarantine of Akka.Remote that keeps the surveying process from others; null if none does.</summary>
-    public string? Quarantine { get; init; }
+    public string? RemoteQuarantine { get; init; }
 
     /// <summary>Describes the servers that are listed in the settings, but were never added; null if there are none.</summary>
     public string? Nonmembers { get; init; }

@@ -85,7 +85,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
             return null;
         }
 
-        return FindMissedRemoval(status) ?? QuarantinedPeers.Of(system).Explain(HealthRules.FindReadinessProblem(status));
+        return FindMissedRemoval(status) ?? RemoteQuarantines.Of(system).Explain(HealthRules.FindReadinessProblem(status));
     }
 
     /// <summary>Returns whether the server is ready only because <c>raft.ready-before-bootstrap</c> says so.</summary>

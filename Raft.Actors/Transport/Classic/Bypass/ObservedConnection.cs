@@ -13,7 +13,7 @@ namespace Raft.Actors.Transport.Classic.Bypass;
 /// </summary>
 internal sealed class ObservedConnection : AssociationHandle, IHandleEventListener
 {
-    private readonly QuarantineBypass _bypass;
+    private readonly RemoteQuarantineBypass _bypass;
     private readonly AssociationHandle _inner;
     private readonly SocketConnection? _socket;
     private readonly bool _isOutgoing;
@@ -26,7 +26,7 @@ internal sealed class ObservedConnection : AssociationHandle, IHandleEventListen
     /// <param name="inner">The connection, behind the inbound filter if that is enabled.</param>
     /// <param name="socket">The connection's socket; null with Akka.NET's own transport.</param>
     /// <param name="target">The transport address that was dialed; null for an inbound connection.</param>
-    public ObservedConnection(QuarantineBypass bypass, AssociationHandle inner, SocketConnection? socket, Address? target)
+    public ObservedConnection(RemoteQuarantineBypass bypass, AssociationHandle inner, SocketConnection? socket, Address? target)
         : base(inner.LocalAddress, inner.RemoteAddress)
     {
         _bypass = bypass;

@@ -7,7 +7,7 @@ namespace Raft.Actors.Transport.Peers;
 /// The running actor systems that a quarantine separates from this one, whichever of the two has imposed it. The evidence is a
 /// refused connection, because Akka.Remote's events also report systems that have really ended. Thread-safe.
 /// </summary>
-internal sealed class QuarantinedPeers(ExtendedActorSystem system) : IExtension
+internal sealed class RemoteQuarantines(ExtendedActorSystem system) : IExtension
 {
     /// <summary>Bounds the memory and the connections that forged handshakes can claim.</summary>
     public const int MaxPeers = 1000;
@@ -21,7 +21,7 @@ internal sealed class QuarantinedPeers(ExtendedActorSystem system) : IExtension
     private readonly ConcurrentDictionary<Address, TimeSpan> _refusedAt = new();
     private readonly ConcurrentDictionary<Address, bool> _bypassed = new();
 
-    public static QuarantinedPeers Of(ActorSystem system) => system.WithExtension<QuarantinedPeers, Provider>();
+    public static RemoteQuarantines Of(ActorSystem system) => system.WithExtension<RemoteQuarantines, Provider>();
 
     /// <summary>Returns whether Raft's messages to a peer do not depend on Akka.Remote's connections.</summary>
     public bool IsBypassed(Address peer) => _bypassed.ContainsKey(peer);
@@ -68,8 +68,8 @@ internal sealed class QuarantinedPeers(ExtendedActorSystem system) : IExtension
     public string? Explain(string? problem) =>
         problem is not null && FindProblem() is { } cause ? $"{problem}. {cause}" : problem;
 
-    private sealed class Provider : ExtensionIdProvider<QuarantinedPeers>
+    private sealed class Provider : ExtensionIdProvider<RemoteQuarantines>
     {
-        public override QuarantinedPeers CreateExtension(ExtendedActorSystem system) => new(system);
+        public override RemoteQuarantines CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }

@@ -9,7 +9,7 @@ namespace Raft.Cluster.Leases;
 /// member that was paused until the split brain resolver's lease expired would acquire that lease and continue as a second
 /// cluster. Akka.NET's own resolver does not handle this event (akkadotnet/akka.net#8482).
 /// </summary>
-internal sealed class QuarantineListener : UntypedActor
+internal sealed class RemoteQuarantineListener : UntypedActor
 {
     private readonly Akka.Cluster.Cluster _cluster = Akka.Cluster.Cluster.Get(Context.System);
 

@@ -16,7 +16,7 @@ namespace Raft.Tests.Actors.Transport.Classic.Bypass;
 /// <summary>Tests three servers and a client whose application uses DeathWatch. Each actor system is behind a proxy.</summary>
 [Collection(NonParallelTests.Name)]
 [Trait("Category", LongTest.Category)]
-public sealed class QuarantineTests : IAsyncLifetime, IDisposable
+public sealed class RemoteQuarantineTests : IAsyncLifetime, IDisposable
 {
     private const int Servers = 3;
     private const int Systems = Servers + 1;
@@ -98,7 +98,7 @@ public sealed class QuarantineTests : IAsyncLifetime, IDisposable
         await WriteThroughEachAsync();
 
         static bool IsBypassed((Peer From, Peer To) link) =>
-            QuarantinedPeers.Of(link.From.System).IsBypassed(Address.Parse(link.To.Address));
+            RemoteQuarantines.Of(link.From.System).IsBypassed(Address.Parse(link.To.Address));
     }
 
     [Fact]

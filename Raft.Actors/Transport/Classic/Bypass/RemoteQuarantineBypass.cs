@@ -23,7 +23,7 @@ namespace Raft.Actors.Transport.Classic.Bypass;
 /// <para>With <c>raft.remoting.separate-connections</c>, a bypass opens without a quarantine, for the first message of the
 /// library that finds none. Akka.Remote's gate, for example, then holds back only the application's messages.</para>
 /// </remarks>
-internal sealed class QuarantineBypass
+internal sealed class RemoteQuarantineBypass
 {
     // The values of remoting.conf. The application's own detector may tolerate minutes of silence.
     private static readonly Akka.Configuration.Config SeparateDetector =
@@ -33,7 +33,7 @@ internal sealed class QuarantineBypass
     private readonly Address _self;
     private readonly SocketTransport? _transport;
     private readonly Func<Address, Task> _onClosed;
-    private readonly QuarantinedPeers _peers;
+    private readonly RemoteQuarantines _peers;
     private readonly FastPathConnections _connections;
     private readonly ILoggingAdapter _log;
     private readonly LogRateLimiter _logLimit = new();
@@ -46,15 +46,15 @@ internal sealed class QuarantineBypass
     /// <param name="self">The transport's public address.</param>
     /// <param name="transport">The transport; null if it cannot bypass Akka.Remote. Quarantines are then only reported.</param>
     /// <param name="onClosed">Finds out whether the process at a transport address is gone.</param>
-    public QuarantineBypass(ActorSystem system, Address self, SocketTransport? transport, Func<Address, Task> onClosed)
+    public RemoteQuarantineBypass(ActorSystem system, Address self, SocketTransport? transport, Func<Address, Task> onClosed)
     {
         _system = (ExtendedActorSystem)system;
         _self = self;
         _transport = transport;
         _onClosed = onClosed;
-        _peers = QuarantinedPeers.Of(system);
+        _peers = RemoteQuarantines.Of(system);
         _connections = FastPathConnections.Of(system);
-        _log = Akka.Event.Logging.GetLogger(system, typeof(QuarantineBypass));
+        _log = Akka.Event.Logging.GetLogger(system, typeof(RemoteQuarantineBypass));
         _rules.SetLocalAddress(self);
         _isSeparate = IsSupported && system.Settings.Config.GetBoolean("raft.remoting.separate-connections", false);
         if (_isSeparate)
@@ -82,7 +82,7 @@ internal sealed class QuarantineBypass
         }
     }
 
-    /// <inheritdoc cref="QuarantinedPeers.OnAccepted"/>
+    /// <inheritdoc cref="RemoteQuarantines.OnAccepted"/>
     public void OnAccepted(Address remote) => _peers.OnAccepted(InboundFilter.ToActorSystemAddress(remote));
 
     /// <summary>Responds to the handshake of a bypass, and returns the reader for its frames.</summary>
@@ -123,7 +123,7 @@ internal sealed class QuarantineBypass
 
     private void Open(Address remote)
     {
-        if (!_running.ContainsKey(remote) && _running.Count < QuarantinedPeers.MaxPeers && _running.TryAdd(remote, true))
+        if (!_running.ContainsKey(remote) && _running.Count < RemoteQuarantines.MaxPeers && _running.TryAdd(remote, true))
         {
             _ = RunAsync(remote);
         }
@@ -201,7 +201,7 @@ internal sealed class QuarantineBypass
         {
             _log.Warning(
                 "failed to bypass Akka.Remote's quarantine of the link to {Peer} ({Reason}): {Remedy}",
-                LogText.Sanitize(InboundFilter.ToActorSystemAddress(remote).ToString()), reason, QuarantinedPeers.Remedy);
+                LogText.Sanitize(InboundFilter.ToActorSystemAddress(remote).ToString()), reason, RemoteQuarantines.Remedy);
         }
     }
 }
