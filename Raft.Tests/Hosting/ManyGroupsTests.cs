@@ -51,9 +51,10 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
                 && status.LastApplied == status.LastLogIndex
                 && status.Followers.All(static follower => follower.Problem is null));
         Assert.StartsWith("healthy: 1 more server may fail", (await HostCommands.RunAsync("status", "--url", Url)).Output);
-        Assert.Contains("n3 may be stopped", await RetryAsync($"http://127.0.0.1:{_ports[5]}/raft", "leave", "--for-good"));
+        Assert.Contains(
+            "n3 may be stopped", await RetryAsync($"http://127.0.0.1:{_ports[5]}/raft", "prepare-stop", "--for-good"));
         await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
-        Assert.Contains("fewer than three voters", (await HostCommands.RunAsync("member", "leave", "--url", Url)).Error);
+        Assert.Contains("fewer than three voters", (await HostCommands.RunAsync("member", "prepare-stop", "--url", Url)).Error);
     }
 
     private string Url => $"http://127.0.0.1:{_ports[3]}/raft";

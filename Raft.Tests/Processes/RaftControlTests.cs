@@ -25,7 +25,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         var others = group.Hosts.Where(host => host != leader).ToList();
         others.ForEach(static host => host.Kill());
 
-        var (code, printed, error) = await HostCommands.RunAsync("member", "leave", "--url", $"{leader.Options.Http}");
+        var (code, printed, error) = await HostCommands.RunAsync("member", "prepare-stop", "--url", $"{leader.Options.Http}");
 
         Assert.Equal(1, code);
         Assert.Contains("no quorum has returned", error);

@@ -30,7 +30,7 @@ internal static class MemberCommands
             options.WithRequestPerGroup(new("demote", "Demote a voter to a nonvoter") { id, previous, force }, parsed =>
                 new(HttpMethod.Post, $"members/{parsed.Escaped(id)}/demote?{Conditions(parsed)}")),
             Transfer(options),
-            LeaveCommand.Create(options),
+            PrepareStopCommand.Create(options),
         };
         return options.WithRequestPerGroup(member, List);
 

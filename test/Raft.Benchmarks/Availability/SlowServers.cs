@@ -22,7 +22,7 @@ internal static class SlowServers
         var follower = hosts.Next(leader);
         var stopping = Task.Run(() =>
         {
-            ProcessGroup.RunHostCommand("member", "leave", "--url", hosts.UrlOf(leader, ""));
+            ProcessGroup.RunHostCommand("member", "prepare-stop", "--url", hosts.UrlOf(leader, ""));
             hosts.Group[leader].Terminate();
         });
         var pause = await hosts.MeasurePauseAsync(follower, stopping);

@@ -512,7 +512,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "if (lastLogTerm >= Term ||", "if (lastLogTerm >= 0 ||") with { Needs = "volumes return,ledger" },
         ForProduct("deployment: survivors are forgotten in a restart", "Node/JournalRecovery.cs",
             "state.Identity.RecoverSurvivor(survivor.Server);", string.Empty) with { Needs = "first volumes,large,discovery" },
-        ForPackage("deployment: member leave ignores a stall", "Hosting/Health/GroupHealth.cs",
+        ForPackage("deployment: member prepare-stop ignores a stall", "Hosting/Health/GroupHealth.cs",
             ": MayNeedAfterStall(server);", ": false;"),
         ForProduct("deployment: a demotion is undone", "Node/Leader/SuffrageReconciler.cs",
             "!(server.AwaitsPromotion &&", "!(server.Suffrage == Suffrage.Nonvoter &&") with { Needs = "demote" },

@@ -109,14 +109,14 @@ internal sealed class VerdictRules(Service service)
             : null;
     }
 
-    /// <summary>Checks <c>member leave</c>: the voters that are not down must not be a bare majority with the observer.</summary>
+    /// <summary>Checks <c>member prepare-stop</c>: the running voters must not be a bare majority with the observer.</summary>
     private static string? FindWrongRelease(GroupHealth health, ServerId observer, List<ServerId> down)
     {
         var running = health.Members.RemoveAll(one => one.Server.Suffrage != Suffrage.Voter || down.Contains(one.Server.Id));
         var isNeeded = running.Length == Quorum.SizeOf(health.Voters) && running.Length < health.Voters
             && running.Any(one => one.Server.Id == observer)
             && running.All(static one => one.State is not (MemberState.Empty or MemberState.Faulted));
-        return isNeeded && !health.Needs(observer) ? "member leave releases a server that the quorum needs" : null;
+        return isNeeded && !health.Needs(observer) ? "member prepare-stop releases a server that the quorum needs" : null;
     }
 
     private async Task CheckAsync(ReplicaGroup group, ServerId observer)

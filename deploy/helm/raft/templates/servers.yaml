@@ -118,7 +118,7 @@ spec:
             # The service stops sending requests first. The hook writes to the server's log.
             preStop:
               exec:
-                command: [sh, -c, "sleep 5; raftctl member leave --stateful-set {{ $name }} > /proc/1/fd/1 2>&1"]
+                command: [sh, -c, "sleep 5; raftctl member prepare-stop --stateful-set {{ $name }} > /proc/1/fd/1 2>&1"]
           volumeMounts:
             - { name: data, mountPath: /data }
             # Without a subPath, renewed certificates reach the running pod.

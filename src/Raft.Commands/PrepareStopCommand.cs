@@ -4,8 +4,8 @@ using System.Globalization;
 
 namespace Raft.Commands;
 
-/// <summary>The <c>member leave</c> command, which returns once the contacted server may be stopped.</summary>
-internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output, CancellationToken cancellationToken)
+/// <summary>The <c>member prepare-stop</c> command, which returns once the contacted server may be stopped.</summary>
+internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter output, CancellationToken cancellationToken)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxWaitForKubernetes = TimeSpan.FromMinutes(2);
@@ -19,29 +19,29 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
     {
         var forGood = new Option<bool>("--for-good") { Description = "Remove it from all groups" };
         var statefulSet = CommandHelpers.NonEmpty<string>(
-            "--stateful-set", "In a pod: leave for good if this StatefulSet was scaled below the pod, but not to zero");
-        var command = new CliCommand("leave", "Wait until no quorum needs the contacted server") { forGood, statefulSet };
+            "--stateful-set", "In a pod: act as --for-good if this StatefulSet was scaled below the pod, but not to zero");
+        var command = new CliCommand("prepare-stop", "Wait until no quorum needs the contacted server") { forGood, statefulSet };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             if (options.UrlsOf(parsed) is not [var url])
             {
-                throw new UsageException("leave acts on the contacted server, so give only its own URL");
+                throw new UsageException("prepare-stop acts on the contacted server, so give only its own URL");
             }
 
             using var server = new FailoverHttpClient([url], ServerOptions.MembershipChangeTimeout);
-            using var leaving = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            using var preparing = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var scale = parsed.GetValue(statefulSet) is { } name ? StatefulSetScale.InPod(name) : null;
-            var leave = new LeaveCommand(server, parsed.Output(), leaving.Token)
-                .LeaveAsync(options, parsed, parsed.GetValue(forGood), scale);
+            var preparation = new PrepareStopCommand(server, parsed.Output(), preparing.Token)
+                .PrepareAsync(options, parsed, parsed.GetValue(forGood), scale);
 
             // When all pods stop, the last ones would wait for a quorum that nobody wants any more.
-            var shutdown = scale?.WaitForZeroAsync(leaving.Token) ?? leave;
-            var first = await Task.WhenAny(leave, shutdown);
-            await leaving.CancelAsync();
-            await Task.WhenAll(leave, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (first == leave)
+            var shutdown = scale?.WaitForZeroAsync(preparing.Token) ?? preparation;
+            var first = await Task.WhenAny(preparation, shutdown);
+            await preparing.CancelAsync();
+            await Task.WhenAll(preparation, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (first == preparation)
             {
-                return await leave;
+                return await preparation;
             }
 
             await shutdown;
@@ -51,7 +51,7 @@ internal sealed class LeaveCommand(FailoverHttpClient server, TextWriter output,
         return command;
     }
 
-    private async Task<int> LeaveAsync(ServerOptions options, ParseResult parsed, bool isForGood, StatefulSetScale? scale)
+    private async Task<int> PrepareAsync(ServerOptions options, ParseResult parsed, bool isForGood, StatefulSetScale? scale)
     {
         var (id, outage) = await WaitUntilSpareAsync();
         if (isForGood || (scale is not null && await IsScaledAwayAsync(scale, id)))
