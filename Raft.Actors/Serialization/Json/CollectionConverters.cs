@@ -29,6 +29,11 @@ internal sealed class CollectionConverters(bool keepsOrder) : JsonConverterFacto
     public static bool MayBeExtensionData(Type type) =>
         type.IsAssignableTo(typeof(IDictionary<string, JsonElement>)) || type.IsAssignableTo(typeof(IDictionary<string, object>));
 
+    /// <summary>Returns whether the values of a type can be the names of properties.</summary>
+    public static bool IsSimpleKey(JsonTypeInfo key) => key.Type != typeof(object)
+        && key.Converter.GetType().GetMethod(nameof(JsonConverter<>.WriteAsPropertyName))!.DeclaringType!.BaseType
+        != typeof(JsonConverter);
+
     public override bool CanConvert(Type typeToConvert)
     {
         if (CollectionModel.Of(typeToConvert) is not { CanBuild: true } model || MayBeExtensionData(typeToConvert))
@@ -130,8 +135,7 @@ internal sealed class CollectionConverters(bool keepsOrder) : JsonConverterFacto
 
         private JsonConverter<TKey> KeyConverter => (JsonConverter<TKey>)Key.Converter;
 
-        private bool HasSimpleKeys => _hasSimpleKeys ??= Key.Converter is JsonConverter<TKey> && typeof(TKey) != typeof(object)
-            && Key.Converter.GetType().GetMethod(nameof(WriteAsPropertyName))!.DeclaringType != typeof(JsonConverter<TKey>);
+        private bool HasSimpleKeys => _hasSimpleKeys ??= Key.Converter is JsonConverter<TKey> && IsSimpleKey(Key);
 
         protected override List<KeyValuePair<TKey, TValue>> ReadItems(ref Utf8JsonReader reader)
         {

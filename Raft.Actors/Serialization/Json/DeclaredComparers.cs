@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Serialization.Json;
@@ -20,7 +19,7 @@ internal static class DeclaredComparers
             return;
         }
 
-        var blank = new Lazy<object>(() => Construct(info));
+        var blank = new Lazy<object>(() => BlankObjects.Construct(info));
         foreach (var property in info.Properties)
         {
             if (property is { Get: not null, CustomConverter: null, IsExtensionData: false, AttributeProvider: not null }
@@ -47,32 +46,4 @@ internal static class DeclaredComparers
             return null;
         }
     }
-
-    /// <summary>Creates an object from empty arguments. It is incomplete if its constructor rejects them.</summary>
-    public static object Construct(JsonTypeInfo info)
-    {
-        if (info.CreateObject is { } create)
-        {
-            return create();
-        }
-
-        var blank = RuntimeHelpers.GetUninitializedObject(info.Type);
-        var constructor = info.ConstructorAttributeProvider as ConstructorInfo;
-        try
-        {
-            constructor?.Invoke(blank, [.. constructor.GetParameters().Select(static one => EmptyOf(one.ParameterType))]);
-        }
-        catch (TargetInvocationException)
-        {
-            // The constructor rejects empty arguments, but initializers run before its body.
-        }
-
-        return blank;
-    }
-
-    private static object? EmptyOf(Type type) => CollectionModel.Of(type) switch
-    {
-        { CanBuild: true } model => model.Build(Array.CreateInstance(model.ItemType, 0), model.ImpliedComparer),
-        _ => type == typeof(string) ? string.Empty : null,
-    };
 }

@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -161,8 +162,8 @@ internal sealed class JsonContract
         new ValueComparer { Root = _root }.Compare(value, copy, type) is null;
 
     /// <summary>Verifies that a type is <see cref="PlainData"/>, and returns its serialization metadata.</summary>
-    /// <exception cref="NotSupportedException">It is not. The message names the member, and its replacement.</exception>
-    public JsonTypeInfo Require(Type type) => new PlainData(this, _root).FindProblem(type) is { } reason
+    /// <exception cref="NotSupportedException">It is not. The message names each member, and its replacement.</exception>
+    public JsonTypeInfo Require(Type type) => new PlainData(this, _root).FindProblems(type) is { } reason
         ? throw new NotSupportedException($"'{type}' cannot be serialized: {reason}")
         : GetTypeInfo(type);
 
@@ -212,8 +213,16 @@ internal sealed class JsonContract
 
     /// <summary>Deserializes a value. The application's constructors and converters may throw any exception.</summary>
     /// <exception cref="JsonException">The JSON is null or malformed, or does not match the type.</exception>
-    public object Read(ReadOnlySpan<byte> json, Type type) =>
-        JsonSerializer.Deserialize(json, GetTypeInfo(type)) ?? throw new JsonException("the value is null");
+    public object Read(ReadOnlySpan<byte> json, Type type)
+    {
+        if (ShapeOf(type) is { HasMissingValues: true } shape && JsonNode.Parse(json) is { } node)
+        {
+            MissingValues.Fill(node, shape);
+            json = Write(node, typeof(JsonNode));
+        }
+
+        return JsonSerializer.Deserialize(json, GetTypeInfo(type)) ?? throw new JsonException("the value is null");
+    }
 
     // Other Microsoft packages have the same keys, and anyone can choose the name.
     private static bool IsFrameworkAssembly(Assembly assembly)

@@ -99,7 +99,9 @@ internal sealed class JsonDefaults
             // An initializer may use the constructor's arguments, so that each object has its own default.
             var blank = new Lazy<object>(() => _info.CreateObject?.Invoke() ?? ConstructLike(instance));
             var all = DeclaredProperties(_info).Where(static one => one is { Get: not null, IsExtensionData: false });
-            _dependent ??= [.. all.Where(one => one.AssociatedParameter is null && _info.CreateObject is null)];
+            _dependent ??= _info.CreateObject is null
+                ? [.. all.Where(one => one.AssociatedParameter is null && MissingValues.Find(_info, one) is null)]
+                : [];
             _constant ??= [.. all.Except(_dependent).Select(one => Describe(one, blank)).OfType<PropertyDefault>()];
             return [.. _constant, .. _dependent.Select(one => Describe(one, blank)).OfType<PropertyDefault>()];
         }
@@ -117,6 +119,7 @@ internal sealed class JsonDefaults
         {
             var value = _replaceMissing(property, property.AssociatedParameter switch
             {
+                _ when MissingValues.Find(_info, property) is { } own => JsonSerializer.Deserialize(own, ContractOf(property)),
                 null => property.Get!(blank.Value),
                 { HasDefaultValue: true, DefaultValue: { } declared } => declared,
                 _ => ZeroOf(property.PropertyType),

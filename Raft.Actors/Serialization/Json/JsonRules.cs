@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Reflection;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -8,8 +7,6 @@ namespace Raft.Actors.Serialization.Json;
 /// <summary>Contract modifiers that make System.Text.Json read back what it would otherwise drop or alter.</summary>
 internal static class JsonRules
 {
-    private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
-
     /// <summary>Gives every derived type a discriminator, whatever the attributes ask for the application's own JSON.</summary>
     public static void NameDerivedTypes(JsonTypeInfo info)
     {
@@ -62,22 +59,8 @@ internal static class JsonRules
     {
         foreach (var property in info.Properties)
         {
-            if (property.AttributeProvider is MemberInfo member)
-            {
-                property.Name = FindPayloadName(member, info.Type) ?? property.Name;
-            }
+            property.Name = StoredMembers.FindAttribute<PayloadNameAttribute>(info, property)?.Name ?? property.Name;
         }
-    }
-
-    /// <summary>Returns the name that <see cref="PayloadNameAttribute"/> gives a member or its parameter, or null.</summary>
-    public static string? FindPayloadName(MemberInfo member, Type owner)
-    {
-        var parameters = owner.GetConstructors(Instance).Concat(member.DeclaringType!.GetConstructors(Instance))
-            .SelectMany(static constructor => constructor.GetParameters())
-            .Where(parameter => member.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase));
-        var attributes = member.GetCustomAttributes<PayloadNameAttribute>()
-            .Concat(parameters.SelectMany(static parameter => parameter.GetCustomAttributes<PayloadNameAttribute>()));
-        return attributes.FirstOrDefault()?.Name;
     }
 
     /// <summary>Requires both parts of a pair. Otherwise a stored list would be read as a dictionary with empty keys.</summary>
@@ -108,7 +91,7 @@ internal static class JsonRules
     {
         foreach (var property in info.Properties)
         {
-            var type = (property.AttributeProvider as MemberInfo)?.GetCustomAttribute<JsonConverterAttribute>()?.ConverterType;
+            var type = StoredMembers.FindAttribute<JsonConverterAttribute>(info, property)?.ConverterType;
             if (type?.Name.StartsWith(nameof(JsonStringEnumConverter), StringComparison.Ordinal) == true)
             {
                 property.CustomConverter = null;

@@ -28,6 +28,7 @@ internal sealed class JsonShape
     private readonly Lazy<JsonTypeInfo>? _converted;
     private readonly Lazy<bool> _hasEnum;
     private readonly Lazy<bool> _hasMethods;
+    private readonly Lazy<bool> _hasMissingValues;
     private readonly Lazy<bool> _mayMergeItems;
 
     private JsonShape(JsonShapeKind kind, Lazy<JsonTypeInfo>? converted = null)
@@ -35,6 +36,7 @@ internal sealed class JsonShape
         _converted = converted;
         _hasEnum = new(() => FindReachable().Any(static shape => shape.Enum is not null));
         _hasMethods = new(() => FindReachable().Any(static one => one._converted is not null || ValueModel.HasMethods(one.Type)));
+        _hasMissingValues = new(() => FindReachable().Any(static shape => shape.MissingValues.Count > 0));
         _mayMergeItems = new(() => FindReachable().Any(static shape =>
             shape.Kind is JsonShapeKind.Set or JsonShapeKind.Dictionary && CollectionModel.Of(shape.Type)?.CanBuild == false));
         Kind = kind;
@@ -76,6 +78,12 @@ internal sealed class JsonShape
 
     /// <summary>The properties of a record, by their names in JSON.</summary>
     public Dictionary<string, JsonShape> Properties { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The JSON of each property's <see cref="MissingValueAttribute"/>, by the property's name.</summary>
+    public Dictionary<string, string> MissingValues { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Whether a value may contain a record that has <see cref="MissingValues"/>.</summary>
+    public bool HasMissingValues => _hasMissingValues.Value;
 
     /// <summary>The derived types, by their discriminators.</summary>
     public Dictionary<string, JsonShape> Derived { get; } = new(StringComparer.Ordinal);
@@ -142,6 +150,10 @@ internal sealed class JsonShape
         {
             shape.Properties[property.Name] =
                 JsonRules.OwnConverterOf(property) is null ? ShapeOf(property.PropertyType) : OfConverted(property);
+            if (Json.MissingValues.Find(info, property) is { } missing)
+            {
+                shape.MissingValues[property.Name] = missing;
+            }
         }
 
         foreach (var derived in info.PolymorphismOptions?.DerivedTypes ?? [])

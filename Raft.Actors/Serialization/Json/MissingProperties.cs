@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -70,6 +71,12 @@ internal static class MissingProperties
             JsonDefaults.AddTo(info, Replace);
         }
     }
+
+    /// <summary>Returns the names in an object's property <see cref="Nulls"/>.</summary>
+    public static IEnumerable<string> NullsOf(JsonObject owner) => (owner[Nulls] as JsonArray)?.GetValues<string>() ?? [];
+
+    /// <summary>Returns whether an object lacks a property. A default ImmutableArray is named only among the nulls.</summary>
+    public static bool IsAbsent(JsonObject owner, string name) => !owner.ContainsKey(name) && !NullsOf(owner).Contains(name);
 
     /// <summary>Adds a condition, on the object and the value, under which a property is not written.</summary>
     private static void OmitIf(JsonPropertyInfo property, Func<object, object?, bool> condition)

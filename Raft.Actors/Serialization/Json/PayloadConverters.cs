@@ -11,7 +11,6 @@ namespace Raft.Actors.Serialization.Json;
 /// </remarks>
 internal sealed class PayloadConverters : JsonConverterFactory
 {
-    private static readonly string Library = typeof(PayloadConverters).Assembly.GetName().Name!;
     private static readonly ConditionalWeakTable<Assembly, JsonConverter[]> Registered = [];
 
     /// <summary>Returns whether the application has a converter for a type or for one of its base types.</summary>
@@ -39,7 +38,7 @@ internal sealed class PayloadConverters : JsonConverterFactory
     {
         JsonConverter[] found =
         [
-            .. AppDomain.CurrentDomain.GetAssemblies()
+            .. ValueModel.AssembliesUsing(typeof(PayloadConverters).Assembly)
                 .SelectMany(static assembly => Registered.GetValue(assembly, CreateConverters))
                 .Where(converter => converter.CanConvert(type))
                 .DistinctBy(static converter => converter.GetType()),
@@ -49,9 +48,7 @@ internal sealed class PayloadConverters : JsonConverterFactory
     }
 
     private static JsonConverter[] CreateConverters(Assembly assembly) =>
-        !assembly.IsDynamic && Array.Exists(assembly.GetReferencedAssemblies(), static name => name.Name == Library)
-            ? [.. assembly.GetCustomAttributes<PayloadConverterAttribute>().Select(static one => Create(one.Converter))]
-            : [];
+        [.. assembly.GetCustomAttributes<PayloadConverterAttribute>().Select(static one => Create(one.Converter))];
 
     private static JsonConverter Create(Type type) =>
         type.IsAssignableTo(typeof(JsonConverter))

@@ -1,5 +1,8 @@
+using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -13,41 +16,67 @@ namespace Raft.Actors.Serialization.Json;
 /// <param name="tableOwner">The state's type, which alone may have tables; null if none may.</param>
 internal sealed class PlainData(JsonContract contract, Type? tableOwner)
 {
-    private const BindingFlags Hidden = BindingFlags.Instance | BindingFlags.NonPublic;
+    // A member that holds a service may lead to hundreds of types.
+    private const int MaxProblems = 40;
+
+    private const string NoJsonForm = "that type has no JSON form; store its text or its parts";
+
+    // System.Text.Json has converters for more types, but those only throw.
+    private static readonly Type[] Scalars =
+    [
+        .. JsonContract.SimpleTypes, typeof(Enum), typeof(Half), typeof(Int128), typeof(UInt128), typeof(Uri), typeof(Version),
+        typeof(byte[]), typeof(Memory<byte>), typeof(ReadOnlyMemory<byte>), typeof(JsonElement), typeof(JsonDocument),
+        typeof(JsonNode),
+    ];
 
     private readonly Queue<(Type Type, string? Member)> _pending = [];
-    private readonly HashSet<Type> _visited = [];
 
-    /// <summary>Names the first member that is not plain data, and its replacement; null if there is none.</summary>
-    public string? FindProblem(Type root)
+    // The types, and the fields, which several types may inherit.
+    private readonly HashSet<MemberInfo> _visited = [];
+
+    /// <summary>Names every member that is not plain data, each with its replacement; null if there is none.</summary>
+    public string? FindProblems(Type root)
     {
         // The root is not marked as visited, because a state that contains itself would have nested tables.
         _pending.Enqueue((Nullable.GetUnderlyingType(root) ?? root, null));
-        while (_pending.TryDequeue(out var next))
+        var problems = new List<string>();
+        while (problems.Count < MaxProblems && _pending.TryDequeue(out var next))
         {
-            if (Judge(next.Type, next.Member) is { } problem)
-            {
-                var held = PayloadConverters.SourceNameOf(next.Type);
-                var subject = next.Member is null ? null : $"'{next.Member}' has the type {held}: ";
-                return subject + problem;
-            }
+            var held = PayloadConverters.SourceNameOf(next.Type);
+            var subject = next.Member is null ? null : $"'{next.Member}' has the type {held}: ";
+            problems.AddRange(Judge(next.Type, next.Member).Select(problem => subject + problem));
         }
 
-        return null;
+        return JoinProblems(problems);
     }
 
-    private static string? JudgeScalar(Type type)
+    /// <summary>Returns one message for some problems; null if there are none.</summary>
+    public static string? JoinProblems(IEnumerable<string?> problems) => problems.OfType<string>().ToList() switch
     {
-        if (type.IsArray && !type.IsSZArray)
-        {
-            return "JSON has only one-dimensional arrays; use an array of arrays";
-        }
+        [] => null,
+        [var only] => only,
+        var all => $"{all.Count} problems:{string.Concat(all.Take(MaxProblems).Select(static problem => $"\n- {problem}"))}",
+    };
 
-        var isCode = type.IsAssignableTo(typeof(MemberInfo)) || type.IsAssignableTo(typeof(Delegate));
-        return isCode || type == typeof(nint) || type == typeof(nuint)
-            ? "that means nothing in another process; store a name or an enum, or add [NotStored]"
-            : null;
-    }
+    /// <summary>Returns the problem of a type for which no converter is the remedy; null if it has none.</summary>
+    private string? JudgeKind(Type type, string? member) => type switch
+    {
+        { ContainsGenericParameters: true } or { IsPointer: true } or { IsByRef: true } or { IsByRefLike: true } =>
+            "it is an open generic, pointer or by-ref type",
+        _ when TableMembers.IsTable(type) => TableMembers.Misplaced,
+
+        // The errors of result libraries have such members, which are nearly always null. A message's values are still compared.
+        _ when type == typeof(object) && (contract.IsForState || member is null) =>
+            "the reader cannot tell which type to deserialize it as; declare its type, an abstract one, or JsonElement",
+        _ when PayloadConverters.Exists(type) => null,
+        { IsArray: true, IsSZArray: false } => "JSON has only one-dimensional arrays; use an array of arrays",
+        _ when type.IsAssignableTo(typeof(ICanTell)) || type.IsAssignableTo(typeof(ActorPath)) =>
+            "an actor ends with its process; store its path as a string, from Path.ToStringWithAddress(), and reach it with "
+            + "ActorSelection. Or store the ID of its entity. To respond to a sender, return a result",
+        _ when type.IsAssignableTo(typeof(MemberInfo)) || type.IsAssignableTo(typeof(Delegate)) || type == typeof(nint)
+            || type == typeof(nuint) => "that means nothing in another process; store a name or an enum, or add [NotStored]",
+        _ => null,
+    };
 
     private static string? JudgeConstructor(JsonTypeInfo info)
     {
@@ -61,15 +90,16 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
             return "it needs one public constructor, or one with [JsonConstructor], or a parameterless one, which may be private";
         }
 
-        var bound = info.Properties.Select(static property => property.AssociatedParameter?.Name).ToHashSet();
-        return Array.Find(constructor.GetParameters(), parameter => !bound.Contains(parameter.Name)) is { } unmatched
-            ? $"no property matches the name and type of its constructor parameter '{unmatched.Name}'"
-            : null;
+        var bound = info.Properties.Select(static property => property.AssociatedParameter?.Name);
+        var unmatched = string.Join("', '", constructor.GetParameters().Select(static parameter => parameter.Name).Except(bound));
+        return unmatched.Length == 0
+            ? null
+            : $"no property matches the name and type of its constructor parameter '{unmatched}'; add a parameterless one";
     }
 
-    private static string? JudgeField(FieldInfo field)
+    private static string? JudgeField(FieldModel model, Type type)
     {
-        var name = field.Name.StartsWith('<') ? field.Name[1..field.Name.LastIndexOf('>')] : field.Name;
+        var field = model.Info;
         var property = ValueModel.PropertyOf(field);
         var isAutomatic = property is not null && ValueModel.BackingFieldOf(property) == field;
         if (field.IsPublic || field.IsDefined(typeof(JsonIncludeAttribute))
@@ -78,19 +108,25 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
             return null;
         }
 
-        var owner = PayloadConverters.SourceNameOf(field.DeclaringType!);
-        if (isAutomatic)
+        var owner = field.DeclaringType!;
+        var name = model.SourceName;
+        var subject = $"'{PayloadConverters.SourceNameOf(owner)}.{name}'";
+        if (owner.Assembly != type.Assembly)
         {
-            return $"'{owner}.{name}' is not public; add [JsonInclude] to store it, or [NotStored] if it is not needed";
+            var open = owner.IsGenericType ? $"<{new string(',', owner.GenericTypeArguments.Length - 1)}>" : null;
+            return $"{subject} is not public, and belongs to {owner.Assembly.GetName().Name}; to store it, add [JsonInclude] "
+                + "there, or supply a converter. If it is a cache or otherwise not needed, add "
+                + $"[assembly: NotStoredMember(typeof({owner.Name.Split('`')[0]}{open}), \"{name}\")]";
         }
 
-        var hasAccessors = field.Name.EndsWith("BackingField", StringComparison.Ordinal);
-        var problem = hasAccessors ? "has hand-written accessors" : "is a private field";
-        var bare = name.TrimStart('_');
-        var capitalized = bare.Length == 0 ? "Value" : char.ToUpperInvariant(bare[0]) + bare[1..];
-        var replacement = $"public {PayloadConverters.SourceNameOf(field.FieldType)} {capitalized} {{ get; private set; }}";
-        return $"'{owner}.{name}' {problem}; write '{replacement}' and move any logic into a method, or add [JsonInclude] to "
-            + "its field, or [NotStored] if it is a cache";
+        var problem = field.Name switch
+        {
+            _ when isAutomatic => "is not public; add [JsonInclude]",
+            ['<', .., 'd'] => "has hand-written accessors; add [field: JsonInclude]",
+            ['<', ..] => "is a constructor parameter that a method uses; use an automatic property",
+            _ => "is a private field; add [JsonInclude]",
+        };
+        return $"{subject} {problem} to store it, or [NotStored] if it is a cache";
     }
 
     private void Enqueue(Type declared, string? member)
@@ -102,107 +138,80 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
         }
     }
 
-    private string? Judge(Type type, string? member)
+    private List<string> Judge(Type type, string? member)
     {
-        if (type.ContainsGenericParameters || type.IsPointer || type.IsByRef || type.IsByRefLike)
-        {
-            return "it is an open generic, pointer or by-ref type";
-        }
-
-        if (TableMembers.IsTable(type))
-        {
-            return TableMembers.Misplaced;
-        }
-
-        // The errors of result libraries have such members, which are nearly always null. A message's values are still compared.
-        if (type == typeof(object))
-        {
-            return contract.IsForState || member is null
-                ? "the reader cannot tell which type to deserialize it as; declare its type, an abstract one, or JsonElement"
-                : null;
-        }
-
+        var problems = new List<string>();
         try
         {
-            return Judge(contract.GetTypeInfo(type), member);
+            if (JudgeKind(type, member) is { } problem)
+            {
+                return [problem];
+            }
+
+            var info = contract.GetTypeInfo(type);
+            var isObject = info.Kind == JsonTypeInfoKind.Object && !JsonContract.IsFSharpOption(type);
+            problems.AddRange((isObject ? JudgeObject(info, member) : [JudgeValue(info, member ?? type.Name)]).OfType<string>());
         }
         catch (Exception cause) when (cause is NotSupportedException or InvalidOperationException)
         {
-            // System.Text.Json reports F# unions, contradictory attributes and duplicate names in this way.
-            return cause.Message + PayloadConverters.AdviceFor(type);
+            // System.Text.Json reports contradictory attributes and duplicate names in this way.
+            problems.Add(cause.Message);
         }
+
+        return problems is [.. var others, var last] ? [.. others, last + PayloadConverters.AdviceFor(type)] : [];
     }
 
-    private string? Judge(JsonTypeInfo info, string? member)
+    private string? JudgeValue(JsonTypeInfo info, string member)
     {
         var type = info.Type;
         if (JsonContract.IsFSharpOption(type))
         {
-            Enqueue(type.GenericTypeArguments[0], member ?? type.Name);
-            return null;
-        }
-
-        if (info.Kind == JsonTypeInfoKind.Object)
-        {
-            return JudgeObject(info, member) is { } problem ? problem + PayloadConverters.AdviceFor(type) : null;
-        }
-
-        if (info.Kind == JsonTypeInfoKind.None && PayloadConverters.Exists(type))
-        {
+            Enqueue(type.GenericTypeArguments[0], member);
             return null;
         }
 
         if (info.Kind == JsonTypeInfoKind.None && info.Converter is not ICollectionConverter)
         {
-            return JudgeScalar(type);
+            var isKnown = type == typeof(object) || Array.Exists(Scalars, type.IsAssignableTo) || PayloadConverters.Exists(type);
+            return isKnown ? null : NoJsonForm;
         }
 
-        if (CollectionModel.Of(type) is not { } collection || !ValueModel.Of(type).IsFramework)
+        var isFillable = info.CreateObject is not null && type.IsAssignableTo(typeof(IList));
+        if (CollectionModel.Of(type) is not { } collection || !ValueModel.Of(type).IsFramework
+            || !(collection.CanBuild || isFillable || JsonContract.IsFSharpType(type)))
         {
-            return "it is no standard collection; use a List<T> or a Dictionary<TKey, TValue>, if need be within a record"
-                + PayloadConverters.AdviceFor(type);
+            return "it is no standard collection; use a List<T> or a Dictionary<TKey, TValue>, if need be within a record";
         }
 
-        Enqueue(collection.ItemType, member ?? type.Name);
-        return null;
+        Enqueue(collection.ItemType, member);
+        return !collection.CanBuild && info.KeyType is { } key && !CollectionConverters.IsSimpleKey(contract.GetTypeInfo(key))
+            ? "the keys of an F# map must be strings, numbers or other scalars; use a Dictionary<TKey, TValue>"
+            : null;
     }
 
-    private string? JudgeObject(JsonTypeInfo info, string? member)
+    private IEnumerable<string?> JudgeObject(JsonTypeInfo info, string? member)
     {
         var type = info.Type;
         if (type.IsDefined(typeof(InlineArrayAttribute)) || type.IsDefined(typeof(UnsafeValueTypeAttribute)))
         {
-            return "it is an inline array, and only its first element would be stored; use an array";
+            return ["it is an inline array, and only its first element would be stored; use an array"];
         }
 
         if (!contract.IsForState && StoredMembers.IsOpaqueStruct(type))
         {
-            return null;
-        }
-
-        if (EnumerationClasses.FindConstant(type) is { } constant)
-        {
-            return $"a stored copy would not stay equal to the static instance '{constant}'; store an enum and look the details "
-                + "up, or supply a converter that writes a code and returns the instance";
-        }
-
-        foreach (var derived in info.PolymorphismOptions?.DerivedTypes ?? [])
-        {
-            Enqueue(derived.DerivedType, member ?? type.Name);
-        }
-
-        if (type.IsAbstract)
-        {
-            return info.PolymorphismOptions is null
-                ? $"no type in {type.Assembly.GetName().Name} derives from it; declare a concrete type, or name the derived ones "
-                    + "with [JsonDerivedType]"
-                : null;
+            return [];
         }
 
         // Pairs and tuples have private fields, but their properties and constructors cover them.
-        var isTuple = JsonContract.IsFrameworkType(type)
-            && (type.IsAssignableTo(typeof(ITuple)) || type.Name == "KeyValuePair`2");
-        foreach (var property in JsonDefaults.DeclaredProperties(info))
+        var model = ValueModel.Of(type);
+        var isTuple = model.IsFramework && (type.IsAssignableTo(typeof(ITuple)) || type.Name == "KeyValuePair`2");
+        var fields = ValueModel.LevelsOf(type).SelectMany(static level => level.GetFields(ValueModel.Declared));
+        if (model.IsFramework && !isTuple && !type.IsAbstract && fields.Any(static field => !field.IsPublic))
+        {
+            return [NoJsonForm];
+        }
+
+        foreach (var property in type.IsAbstract ? [] : JsonDefaults.DeclaredProperties(info))
         {
             if (property is { Get: not null, IsExtensionData: false } && JsonRules.OwnConverterOf(property) is null)
             {
@@ -211,24 +220,63 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
             }
         }
 
-        return isTuple ? null : JudgeFields(type, mayHaveTables: member is null && type == tableOwner) ?? JudgeConstructor(info);
+        return isTuple ? [] : JudgeDerivedTypes(info, member)
+            .Append(EnumerationClasses.FindProblem(type, isStored: contract.IsForState))
+            .Concat(type.IsAbstract ? [] : JudgeMembers(info, mayHaveTables: member is null && type == tableOwner));
     }
 
-    private static string? JudgeFields(Type type, bool mayHaveTables)
+    private IEnumerable<string?> JudgeDerivedTypes(JsonTypeInfo info, string? member)
     {
-        var model = ValueModel.Of(type);
-        if (model.IsFramework && ValueModel.LevelsOf(type).Any(static level => level.GetFields(Hidden) is not []))
+        if (info is { Type.IsAbstract: true, PolymorphismOptions: null })
         {
-            return "that type of .NET has no JSON form; store its text or its parts";
+            yield return $"no type in {info.Type.Assembly.GetName().Name} derives from it; declare a concrete type, or name the "
+                + "derived ones with [JsonDerivedType]";
         }
 
-        if (!mayHaveTables && Array.Find(model.Fields, static field => field.IsTable) is { } table)
+        foreach (var derived in info.PolymorphismOptions?.DerivedTypes.Select(static one => one.DerivedType) ?? [])
         {
-            return $"'{type.Name}.{table.Name}' is misplaced: {TableMembers.Misplaced}";
+            Enqueue(derived, member ?? info.Type.Name);
+
+            // A message of a listed base type is written as its own type, but any other value needs a discriminator.
+            if ((contract.IsForState || member is not null) && contract.GetTypeInfo(derived).Kind == JsonTypeInfoKind.None)
+            {
+                yield return $"its derived type {derived.Name} has a converter, which cannot write a discriminator; put the "
+                    + "converter on a property of that type, or let one converter write all derived types";
+            }
+        }
+    }
+
+    private IEnumerable<string?> JudgeMembers(JsonTypeInfo info, bool mayHaveTables)
+    {
+        var type = info.Type;
+        foreach (var field in ValueModel.Of(type).Fields)
+        {
+            if (field.IsTable)
+            {
+                yield return mayHaveTables ? null : $"'{type.Name}.{field.Name}' is misplaced: {TableMembers.Misplaced}";
+            }
+            else if (!field.IsIgnored && JudgeField(field, type) is { } problem && _visited.Add(field.Info))
+            {
+                // The field will probably be stored, and the problems of its type should not wait for the next start.
+                if (field.Info.DeclaringType!.Assembly == type.Assembly)
+                {
+                    Enqueue(field.Info.FieldType, $"{type.Name}.{field.Name}");
+                }
+
+                yield return problem;
+            }
         }
 
-        return model.Fields.Where(static field => field is { IsIgnored: false, IsTable: false })
-            .Select(static field => JudgeField(field.Info))
-            .FirstOrDefault(static problem => problem is not null);
+        yield return JudgeConstructor(info);
+        foreach (var (view, stored) in BlankObjects.FindViews(info))
+        {
+            yield return $"'{type.Name}.{view.Name}' is a view of the collection in '{stored.SourceName}', which reading "
+                + "replaces; compute the view with '=>' instead of keeping it";
+        }
+
+        foreach (var property in info.Properties)
+        {
+            _ = MissingValues.Find(info, property);
+        }
     }
 }

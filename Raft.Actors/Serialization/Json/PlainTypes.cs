@@ -98,7 +98,7 @@ internal static class PlainTypes
         var parameter = owner.CreateObject is null ? property.AssociatedParameter?.Position : null;
         if (property is not { Get: not null, CustomConverter: null, AttributeProvider: PropertyInfo member }
             || HasJsonOptions(member) || (parameter is null && !member.CanWrite)
-            || property.Name.StartsWith('$')
+            || property.Name.StartsWith('$') || ValueModel.BackingFieldOf(member) is null
             || CreatePart(owner, member.PropertyType, MissingProperties.MayBeNull(property), depth) is not { } codec)
         {
             return null;

@@ -35,6 +35,52 @@ internal static class StoredMembers
         {
             Bind(property);
         }
+
+        foreach (var property in info.Properties.ToList())
+        {
+            MergeWithProperty(info, property);
+        }
+
+        UseInitializersOfStruct(info);
+        UseParameterDefaults(info);
+    }
+
+    /// <summary>Returns an attribute of a property, of its included field, or of a constructor's parameter for it.</summary>
+    public static T? FindAttribute<T>(JsonTypeInfo owner, JsonPropertyInfo property)
+        where T : Attribute => property.AttributeProvider is MemberInfo member ? FindAttribute<T>(member, owner.Type) : null;
+
+    /// <inheritdoc cref="FindAttribute{T}(JsonTypeInfo, JsonPropertyInfo)"/>
+    public static T? FindAttribute<T>(MemberInfo member, Type owner)
+        where T : Attribute
+    {
+        var shown = FindEncapsulating(member) ?? member;
+        var fields = shown.DeclaringType!.GetFields(ValueModel.Declared).Where(field => FindEncapsulating(field) == shown);
+        var parameters = owner.GetConstructors(Instance).Union(shown.DeclaringType.GetConstructors(Instance))
+            .SelectMany(static constructor => constructor.GetParameters())
+            .Where(parameter => shown.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase));
+        return fields.Append(shown).SelectMany(static one => one.GetCustomAttributes<T>())
+            .Concat(parameters.SelectMany(static parameter => parameter.GetCustomAttributes<T>()))
+            .FirstOrDefault();
+    }
+
+    /// <summary>Returns the constructors that create a new object, rather than a copy or one to load.</summary>
+    public static IEnumerable<ConstructorInfo> ConstructorsOf(Type type) => type.GetConstructors(Instance).Where(constructor =>
+        constructor.GetParameters() is [var first, ..] ? first.ParameterType != type : constructor.IsPublic);
+
+    /// <summary>Returns the parameter that has a property's name; null if a constructor has none.</summary>
+    public static ParameterInfo? FindParameter(ConstructorInfo constructor, JsonPropertyInfo property)
+    {
+        var name = property.AttributeProvider is MemberInfo member ? ValueModel.NameOf(member).TrimStart('_') : null;
+        return Array.Find(constructor.GetParameters(), one => string.Equals(one.Name, name, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>Returns a parameter's default value; null if it has none.</summary>
+    public static object? DefaultOf(ParameterInfo parameter)
+    {
+        // Reflection returns the number for a nullable enum.
+        var value = parameter.HasDefaultValue ? parameter.DefaultValue : null;
+        var type = Nullable.GetUnderlyingType(parameter.ParameterType);
+        return value is not null && type is { IsEnum: true } ? Enum.ToObject(type, value) : value;
     }
 
     /// <summary>Returns whether a type is a struct with private read-only fields, as a union like <c>OneOf</c> is.</summary>
@@ -62,6 +108,100 @@ internal static class StoredMembers
     }
 
     private static bool IsOpaque(FieldModel field) => field is { IsHidden: true, IsMutable: false, IsIgnored: false };
+
+    /// <summary>Returns the property that shows the value of a field with <c>JsonInclude</c>; null for other members.</summary>
+    private static PropertyInfo? FindEncapsulating(MemberInfo member)
+    {
+        if (member is not FieldInfo field || !field.IsDefined(typeof(JsonIncludeAttribute))
+            || ValueModel.PropertyOf(field) is not { } property)
+        {
+            return null;
+        }
+
+        // A property of another type converts the value, as from cents to euros, so the two do not mean the same.
+        var item = CollectionModel.Of(field.FieldType)?.ItemType;
+        var isSameValue = field.FieldType.IsAssignableTo(property.PropertyType)
+            || (item is not null && item == CollectionModel.Of(property.PropertyType)?.ItemType);
+        var hasOwnValue = ValueModel.BackingFieldOf(property) is { } own && own != field && !ValueModel.IsNotStored(own);
+        return isSameValue && !hasOwnValue ? property : null;
+    }
+
+    /// <summary>Stores an included field as its property, so that encapsulating a property does not rename it.</summary>
+    private static void MergeWithProperty(JsonTypeInfo info, JsonPropertyInfo stored)
+    {
+        if (stored.AttributeProvider is not FieldInfo field || FindEncapsulating(field) is not { } declared)
+        {
+            return;
+        }
+
+        stored.Name = FindAttribute<JsonPropertyNameAttribute>(info, stored)?.Name ?? declared.Name;
+        var shown = info.Properties.FirstOrDefault(one => (one.AttributeProvider as PropertyInfo)?.Name == declared.Name);
+        if (shown is null)
+        {
+            return;
+        }
+
+        if (shown.PropertyType == stored.PropertyType)
+        {
+            shown.CustomConverter = stored.CustomConverter ??= shown.CustomConverter;
+        }
+
+        // Only the property can be a constructor's argument.
+        var isPassed = shown.AssociatedParameter is not null && field.FieldType.IsAssignableTo(shown.PropertyType);
+        info.Properties.Remove(isPassed ? stored : shown);
+        shown.Name = stored.Name;
+        shown.Get = field.GetValue;
+        shown.Set = field.SetValue;
+    }
+
+    /// <summary>A struct is read into zeros, so its initializers count only if its constructor runs.</summary>
+    private static void UseInitializersOfStruct(JsonTypeInfo info)
+    {
+        if (!info.Type.IsValueType || info.CreateObject is null || ConstructorsOf(info.Type).ToList() is not [var constructor])
+        {
+            return;
+        }
+
+        var blank = Create();
+        var others = info.Properties.Where(one => one.Get is not null && FindParameter(constructor, one) is null);
+        if (others.Any(one => !RuntimeHelpers.Equals(one.Get!(blank), JsonDefaults.ZeroOf(one.PropertyType))))
+        {
+            info.CreateObject = Create;
+        }
+
+        object Create() => BlankObjects.Construct(constructor, DefaultOf, out _);
+    }
+
+    /// <summary>
+    /// A struct, or a class with a parameterless constructor, is read without its other constructors. Their parameters' defaults
+    /// still say what a missing property means, unless it has an initializer.
+    /// </summary>
+    private static void UseParameterDefaults(JsonTypeInfo info)
+    {
+        var declared = from constructor in ConstructorsOf(info.Type)
+                       from property in info.Properties
+                       let value = FindParameter(constructor, property) is { } parameter ? DefaultOf(parameter) : null
+                       where property.Get is not null && property.PropertyType.IsInstanceOfType(value)
+                       select (property, value, JsonDefaults.ZeroOf(property.PropertyType));
+        if (info.CreateObject is not { } create || declared.ToList() is not [_, ..] defaults)
+        {
+            return;
+        }
+
+        info.CreateObject = () =>
+        {
+            var created = create();
+            foreach (var (property, value, zero) in defaults)
+            {
+                if (Equals(property.Get!(created), zero))
+                {
+                    property.Set!(created, value);
+                }
+            }
+
+            return created;
+        };
+    }
 
     private static void Bind(JsonPropertyInfo property)
     {

@@ -140,6 +140,14 @@ internal sealed class ValueComparer
                 "add a parameterless constructor that has no such effect, which may be private, and make the setter private")
             : null;
 
+    /// <summary>A view that only another constructor creates is null after reading, unless its getter creates it.</summary>
+    private ValueDifference? FindLostView(object written, object read, FieldModel field) =>
+        !AssumesConverters && !ComparesOnlyData && field.Info.GetValue(read) is null
+        && ValueModel.PropertyOf(field.Info) is { } property && ValueModel.BackingFieldOf(property) is not null
+        && field.Info.GetValue(written) is { } view && CollectionModel.Of(view.GetType())?.FindMutableSource(view) is not null
+            ? new(string.Empty, "is a view of a collection, but is read back as null", "compute it with '=>'")
+            : null;
+
     /// <summary>Returns a hash that is the same for values that have no difference, and ignores order.</summary>
     private static int HashOf(object? value, int depth)
     {
@@ -326,7 +334,7 @@ internal sealed class ValueComparer
     {
         var info = field.Info;
         var found = field.IsIgnored
-            ? FindRepeatedEffect(info.GetValue(written), info.GetValue(read))
+            ? FindRepeatedEffect(info.GetValue(written), info.GetValue(read)) ?? FindLostView(written, read, field)
             : Compare(info.GetValue(written), info.GetValue(read), info.FieldType, isConverted || field.HasConverter);
         return found?.Under($".{field.Name}");
     }

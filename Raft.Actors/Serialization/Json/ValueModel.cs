@@ -19,6 +19,9 @@ internal sealed record FieldModel(FieldInfo Info, string Name, bool IsIgnored, b
 {
     public bool IsTable { get; } = TableMembers.IsTable(Info.FieldType);
 
+    /// <summary>The name that the source gives the field, or else its property or its parameter.</summary>
+    public string SourceName => Info.Name.StartsWith('<') ? Name : Info.Name;
+
     /// <summary>Whether an attribute excludes the member from other serializers, such as those of Akka.</summary>
     public bool IsIgnoredElsewhere { get; init; }
 }
@@ -29,10 +32,11 @@ internal sealed record FieldModel(FieldInfo Info, string Name, bool IsIgnored, b
 /// </summary>
 internal sealed class ValueModel
 {
-    private const BindingFlags Declared =
+    public const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     private static readonly ConcurrentDictionary<Type, ValueModel> Models = [];
+    private static readonly ConditionalWeakTable<Assembly, AssemblyName[]> References = [];
 
     private static readonly Type[] ScalarBases =
     [
@@ -115,16 +119,17 @@ internal sealed class ValueModel
 
     public static ValueModel Of(Type type) => Models.GetOrAdd(type, static type => new ValueModel(type));
 
-    /// <summary>Returns the name of the property that a field backs, or else the field's name in the source.</summary>
-    public static string NameOf(FieldInfo field) =>
-        PropertyOf(field)?.Name ?? (field.Name.StartsWith('<') ? BareNameOf(field) : field.Name);
+    /// <summary>Returns the name of the property that a field backs, or else a member's name in the source.</summary>
+    public static string NameOf(MemberInfo member) => member is FieldInfo field
+        ? PropertyOf(field)?.Name ?? (field.Name.StartsWith('<') ? BareNameOf(field) : field.Name)
+        : member.Name;
 
     /// <summary>Returns the stored name of a field, or of the property that it backs.</summary>
     public static string StoredNameOf(FieldInfo field) => FindDeclaredName(field) ?? NameOf(field);
 
     /// <summary>Returns the name that <see cref="PayloadNameAttribute"/> gives a field or its property, or null.</summary>
     public static string? FindDeclaredName(FieldInfo field) => field.GetCustomAttribute<PayloadNameAttribute>()?.Name
-        ?? JsonRules.FindPayloadName((MemberInfo?)PropertyOf(field) ?? field, field.ReflectedType!);
+        ?? StoredMembers.FindAttribute<PayloadNameAttribute>((MemberInfo?)PropertyOf(field) ?? field, field.ReflectedType!)?.Name;
 
     /// <summary>Returns the property that a non-public field backs, or null.</summary>
     public static PropertyInfo? PropertyOf(FieldInfo field)
@@ -150,7 +155,15 @@ internal sealed class ValueModel
     public static bool IsNotStored(MemberInfo member) =>
         member.IsDefined(typeof(NotStoredAttribute)) || member.IsDefined(typeof(NonSerializedAttribute))
         || (member is FieldInfo field && !field.IsDefined(typeof(JsonIncludeAttribute))
-            && PropertyOf(field)?.IsDefined(typeof(NotStoredAttribute)) == true);
+            && (PropertyOf(field)?.IsDefined(typeof(NotStoredAttribute)) == true || IsExcluded(field)));
+
+    /// <summary>Returns an assembly, and the loaded ones that refer to it.</summary>
+    public static IEnumerable<Assembly> AssembliesUsing(Assembly used)
+    {
+        var name = used.GetName().Name;
+        return AppDomain.CurrentDomain.GetAssemblies().Where(assembly => assembly == used || (!assembly.IsDynamic
+            && References.GetValue(assembly, static one => one.GetReferencedAssemblies()).Any(one => one.Name == name)));
+    }
 
     /// <summary>Returns whether an application's type has hand-written methods or accessors.</summary>
     public static bool HasMethods(Type type) => LevelsOf(type)
@@ -213,6 +226,12 @@ internal sealed class ValueModel
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(MemberwiseClone))]
     private static extern object CloneMembers(object instance);
+
+    private static bool IsExcluded(FieldInfo field) => !JsonContract.IsFrameworkType(field.DeclaringType!)
+        && AssembliesUsing(typeof(ValueModel).Assembly)
+            .SelectMany(static assembly => assembly.GetCustomAttributes<NotStoredMemberAttribute>())
+            .Where(excluded => excluded.Type.HasSameMetadataDefinitionAs(field.DeclaringType!))
+            .Any(excluded => excluded.Name == field.Name || excluded.Name == NameOf(field));
 
     private static bool IsIgnoredElsewhere(MemberInfo? member) => member?.GetCustomAttributes().Any(static attribute =>
         attribute is JsonIgnoreAttribute { Condition: JsonIgnoreCondition.Always }

@@ -62,13 +62,11 @@ internal sealed class JsonSchemas
         }
 
         // The library's converters take precedence over a type's attribute.
-        return info.Type.IsEnum || JsonContract.IsFrameworkType(info.Type) ? null : FindConverter(info.Type);
+        var attribute = info.Type.GetCustomAttribute<JsonConverterAttribute>(inherit: false);
+        return info.Type.IsEnum || JsonContract.IsFrameworkType(info.Type) ? null : ConverterOf(attribute);
     }
 
-    private static Type? FindConverter(MemberInfo? member) =>
-        member?.GetCustomAttribute<JsonConverterAttribute>(inherit: false) is { } attribute
-            ? attribute.ConverterType ?? attribute.GetType()
-            : null;
+    private static Type? ConverterOf(JsonConverterAttribute? attribute) => attribute?.ConverterType ?? attribute?.GetType();
 
     private static string NameOf(CollectionModel collection)
     {
@@ -108,7 +106,7 @@ internal sealed class JsonSchemas
         .Where(static member => ValueModel.IsNotStored(member)
             || (member is PropertyInfo { GetMethod.IsPublic: true } property && !TableMembers.IsTable(property.PropertyType)))
         .Select(static member => member is FieldInfo field ? ValueModel.PropertyOf(field) ?? member : member)
-        .Select(member => JsonRules.FindPayloadName(member, type)
+        .Select(member => StoredMembers.FindAttribute<PayloadNameAttribute>(member, type)?.Name
             ?? member.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
             ?? member.Name);
 
@@ -120,8 +118,8 @@ internal sealed class JsonSchemas
             if (schema.Find(name) is not null)
             {
                 throw new NotSupportedException(
-                    $"'{type.Name}.{name}' has the name of a [RemovedProperty], so it would read the values that are left; give "
-                    + "it another name with [PayloadName]");
+                    $"'{type.Name}.{name}' has the name of a [RemovedProperty], so it would read the values that are left; to "
+                    + "keep them, delete that attribute; to start afresh, give the property another name with [PayloadName]");
             }
 
             schema.Add(new SchemaMember(MemberRole.RemovedProperty, name, TypeSchema.None));
@@ -228,21 +226,21 @@ internal sealed class JsonSchemas
 
     private SchemaMember DescribeProperty(JsonTypeInfo owner, JsonPropertyInfo property)
     {
-        var member = property.AttributeProvider as MemberInfo;
-        var converter = JsonRules.OwnConverterOf(property) is null ? null : FindConverter(member);
+        var attribute = StoredMembers.FindAttribute<JsonConverterAttribute>(owner, property);
+        var converter = JsonRules.OwnConverterOf(property) is null ? null : ConverterOf(attribute);
         var type = converter is null ? Describe(property.PropertyType) : _converted.Describe(property.PropertyType, converter);
         var name = property.IsExtensionData ? "[JsonExtensionData]" : property.Name;
-        var hasDefault = _contract.IsForState && !property.IsExtensionData && !JsonContract.IsFrameworkType(owner.Type);
+        var hasDefault = !property.IsExtensionData && !JsonContract.IsFrameworkType(owner.Type);
         var initializer = hasDefault ? new PropertyDefault(owner, property) : null;
         return new SchemaMember(MemberRole.Property, name, type)
         {
             Initializer = initializer,
-            Default = initializer?.Json ?? string.Empty,
-            IsNameDeclared = member is not null && JsonRules.FindPayloadName(member, owner.Type) is not null,
+            Default = _contract.IsForState ? initializer?.Text ?? string.Empty : string.Empty,
+            IsNameDeclared = StoredMembers.FindAttribute<PayloadNameAttribute>(owner, property) is not null,
             Format = DescribeFormat(owner, property),
             AllowsNull = Nullable.GetUnderlyingType(property.PropertyType) is not null,
             ReplacesNull = property.Set is not null && !MissingProperties.MayBeNull(property),
-            TupleNames = ScalarSchemas.TupleNamesOf(member),
+            TupleNames = ScalarSchemas.TupleNamesOf(property.AttributeProvider as MemberInfo),
         };
     }
 

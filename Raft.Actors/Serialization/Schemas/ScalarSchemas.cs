@@ -76,16 +76,7 @@ internal static class ScalarSchemas
             .Select(static field => (
                 Name: field.GetCustomAttribute<PayloadNameAttribute>()?.Name ?? field.Name,
                 Number: (Int128)Convert.ToDecimal(field.GetRawConstantValue(), CultureInfo.InvariantCulture)))
-            .OrderBy(static member => member.Name, StringComparer.Ordinal)
-            .ToList();
-        if (type.IsDefined(typeof(FlagsAttribute), inherit: false))
-        {
-            // A combination of other flags, such as All, may gain a bit without changing what the stored ones mean.
-            var bits = members.Select(static member => member.Number).Where(Int128.IsPow2);
-            var named = bits.Aggregate(Int128.Zero, static (all, bit) => all | bit);
-            members.RemoveAll(member => Int128.PopCount(member.Number) > 1 && (member.Number & ~named) == 0);
-        }
-
+            .OrderBy(static member => member.Name, StringComparer.Ordinal);
         var schema = new TypeSchema(SchemaKind.Enum, string.Empty);
         foreach (var (name, number) in members)
         {

@@ -1,3 +1,5 @@
+using Raft.Actors.Serialization.Json;
+
 namespace Raft.Actors.Serialization.Schemas;
 
 /// <summary>What a release does with the values of another.</summary>
@@ -17,9 +19,9 @@ internal enum SchemaUse
 }
 
 /// <summary>The objections to a release's schema, each with its remedy.</summary>
-/// <param name="Conflict">A change after which the release would misread values; null if there is none.</param>
+/// <param name="Conflict">The changes after which the release would misread values; null if there are none.</param>
 /// <param name="Doubt">
-/// A likely mistake, such as an undeclared rename; null if there is none. A rollback looks the same, so it stops
+/// The likely mistakes, such as an undeclared rename; null if there are none. A rollback looks the same, so they stop
 /// only a build that has not served.
 /// </param>
 internal readonly record struct SchemaVerdict(string? Conflict, string? Doubt = null)
@@ -42,11 +44,12 @@ internal sealed class SchemaComparison
     private readonly string _remedy;
     private readonly Queue<(string Path, TypeSchema Declared, TypeSchema[] Stored)> _pending = [];
     private readonly Dictionary<(TypeSchema Declared, TypeSchema FirstStored), List<TypeSchema[]>> _visited = [];
+    private readonly List<string?> _conflicts = [];
+    private readonly List<string?> _doubts = [];
 
     // A property that only this release has, and one that it lacks. Together they may be one that was renamed or moved.
     private string? _addedPath;
     private (string Path, string Name)? _lacked;
-    private string? _reusedName;
 
     private SchemaComparison(SchemaUse use, string remedy)
     {
@@ -54,7 +57,7 @@ internal sealed class SchemaComparison
         _remedy = remedy;
     }
 
-    /// <summary>Describes the first conflict or doubt; null if there is none.</summary>
+    /// <summary>Describes the conflicts, or else the doubts; null if there are none.</summary>
     /// <inheritdoc cref="Compare" path="/param"/>
     public static string? FindConflict(TypeSchema declared, IEnumerable<TypeSchema> stored, SchemaUse use, string remedy) =>
         Compare(declared, stored, use, remedy).For(hasServed: false);
@@ -70,18 +73,12 @@ internal sealed class SchemaComparison
         comparison.Enqueue(string.Empty, declared, stored);
         while (comparison._pending.TryDequeue(out var next))
         {
-            if (comparison.CompareTypes(next.Path, next.Declared, next.Stored) is { } conflict)
-            {
-                return new SchemaVerdict(conflict);
-            }
+            comparison._conflicts.Add(comparison.CompareTypes(next.Path, next.Declared, next.Stored));
         }
 
-        return new SchemaVerdict(Conflict: null, comparison.FindRename() ?? comparison._reusedName);
+        var doubts = comparison._doubts.Prepend(comparison.FindRename());
+        return new SchemaVerdict(PlainData.JoinProblems(comparison._conflicts), PlainData.JoinProblems(doubts));
     }
-
-    public static string DescribeVarying(string property) =>
-        $"the initializer of the new property {property} does not give all stored rows one value. Give it a constant default, "
-        + "and set it in the handler that creates a row; or compute it with '=>'; or give old rows their values with Migrate";
 
     private static string Quote(string path) => path.Length == 0 ? "the whole value" : $"'{path.TrimStart('.')}'";
 
@@ -117,7 +114,7 @@ internal sealed class SchemaComparison
     private static string? CompareEnumNumber(string path, SchemaMember member, TypeSchema stored) =>
         stored.Find(member.Name) is { } old && old.Value != member.Value
             ? $"{Quote(PathOf(path, member))} is stored as {old.Value}, but is {member.Value} in this release; give the enum's "
-                + "members their old numbers"
+                + "members their old numbers. If old values must not match this one, give it a new stored name with [PayloadName]"
             : null;
 
     private static string? CompareEnumName(string path, SchemaMember member, TypeSchema declared, TypeSchema stored)
@@ -157,7 +154,9 @@ internal sealed class SchemaComparison
     {
         var first = Array.FindIndex(owners, HasProperty);
         var last = Array.FindLastIndex(owners, HasProperty);
-        return first >= 0 && owners[(last + 1)..].Except(owners[..first]).Any();
+        return first >= 0 && owners[(last + 1)..].ExceptBy(owners[..first].Select(IdOf), IdOf).Any();
+
+        static ulong IdOf(TypeSchema owner) => owner.Id;
 
         bool HasProperty(TypeSchema owner) => owner.Find(property)?.IsStored == true;
     }
@@ -172,7 +171,10 @@ internal sealed class SchemaComparison
 
         _visited.TryAdd((declared, history[0]), []);
         var visited = _visited[(declared, history[0])];
-        if (!visited.Exists(earlier => earlier.SequenceEqual(history)))
+
+        // Comparing a scalar leads to nothing else, so it cannot form a cycle, and each of its uses is reported.
+        var isLeaf = declared.Members.Count == 0 && history.Append(declared).All(static one => one.Kind != SchemaKind.KeyWrapper);
+        if (isLeaf || !visited.Exists(earlier => earlier.SequenceEqual(history)))
         {
             visited.Add(history);
             _pending.Enqueue((path, declared, history));
@@ -203,8 +205,12 @@ internal sealed class SchemaComparison
             _lacked ??= (PathOf(path, lacked), lacked.Name);
         }
 
-        return FindFirst(stored, old => CompareDiscriminators(path, declared, old))
-            ?? FindFirst(declared.Members, member => CompareMember(PathOf(path, member), member, stored));
+        var dropped = members.Where(old => _use == SchemaUse.Store && declared.Find(old.Name)?.IsStored != true);
+        _doubts.AddRange(dropped.Where(static old => old.Default == PropertyDefault.Required).Select(old =>
+            $"the running release's constructor rejects a row without {Quote(PathOf(path, old))}, so a rollback could not read "
+            + "the new rows. First deploy a release that gives the property a [MissingValue], and then remove it"));
+        _conflicts.AddRange(declared.Members.Select(member => CompareMember(PathOf(path, member), member, stored)));
+        return FindFirst(stored, old => CompareDiscriminators(path, declared, old));
     }
 
     /// <summary>
@@ -233,7 +239,8 @@ internal sealed class SchemaComparison
         if (member.Role is MemberRole.RemovedProperty or MemberRole.ComputedProperty)
         {
             return member.Role == MemberRole.ComputedProperty && stored.Count > 0
-                ? $"{Quote(path)} is stored, but is computed or [NotStored] in this release; keep it stored, or discard its "
+                ? $"{Quote(path)} is stored, but is computed or [NotStored] in this release. If a field holds it now, add "
+                    + $"[JsonInclude, PayloadName(\"{member.Name}\")] to that field; otherwise keep it stored, or discard its "
                     + $"values with [RemovedProperty(\"{member.Name}\")] on its type"
                 : null;
         }
@@ -258,8 +265,13 @@ internal sealed class SchemaComparison
 
         if (_use == SchemaUse.Store && !member.IsNameDeclared && IsRetired(member.Name, owners))
         {
-            _reusedName ??= $"{Quote(path)} has the name of a removed property, so old rows would show the values that are left. "
-                + $"Give it another stored name with [PayloadName], or take them back with [PayloadName(\"{member.Name}\")]";
+            _doubts.Add($"{Quote(path)} has the name of a removed property, so old rows would show the values that are left. "
+                + $"Take them back with [PayloadName(\"{member.Name}\")], or give it another stored name with [PayloadName]");
+        }
+
+        if (_use == SchemaUse.Store && Array.Exists(owners, owner => owner.Find(member.Name)?.IsStored != true))
+        {
+            _doubts.Add(member.Initializer?.FindChange(Quote(path), PropertyDefault.FindRecorded(owners, member.Name)));
         }
 
         // Compare formats only where the type is the same. A changed type also changes the format, and is reported separately.
@@ -272,7 +284,13 @@ internal sealed class SchemaComparison
         return _use switch
         {
             SchemaUse.ReadAllProperties => $"{Quote(path)} is not stored, but is {property.Type} in this release; {_remedy}",
-            SchemaUse.Store when property.Default == PropertyDefault.Varying => DescribeVarying(Quote(path)),
+
+            // Only rows have recorded defaults. A timer or a message is read for one use, so its default may vary.
+            SchemaUse.Store when property is { Default: not "", Initializer: { IsVarying: true } initializer } =>
+                initializer.DescribeVarying(Quote(path)),
+            SchemaUse.Store when property.Default == PropertyDefault.Required =>
+                $"a constructor rejects the default of the new property {Quote(path)}; give it a [MissingValue]",
+            SchemaUse.Store => property.Initializer?.FindDispute(Quote(path)),
             _ => null,
         };
     }

@@ -61,7 +61,7 @@ internal sealed record SchemaMember(MemberRole Role, string Name, TypeSchema Typ
     /// <summary>The names of the elements of all tuples in its type, which are stored by position.</summary>
     public ImmutableArray<string> TupleNames { get; init; } = [];
 
-    /// <summary>The <see cref="PropertyDefault.Json"/> of a row's property. It is no part of the schema's identity.</summary>
+    /// <summary>The <see cref="PropertyDefault.Text"/> of a row's property. Only a declared one is part of the ID.</summary>
     public string Default { get; init; } = string.Empty;
 
     /// <summary>The source of <see cref="Default"/>; null in another release's schema.</summary>
@@ -138,6 +138,18 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
 
     public SchemaMember? Find(string member) => _byName.GetValueOrDefault(member);
 
+    /// <summary>Returns this schema and all within it, each with its position in the encoding.</summary>
+    public OrderedDictionary<TypeSchema, int> FindReachable()
+    {
+        var types = new OrderedDictionary<TypeSchema, int> { [this] = 0 };
+        for (var i = 0; i < types.Count; i++)
+        {
+            types.GetAt(i).Key._members.ForEach(member => types.TryAdd(member.Type, types.Count));
+        }
+
+        return types;
+    }
+
     public override string ToString() => kind switch
     {
         SchemaKind.Enum => "an enum",
@@ -175,7 +187,7 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
         writer.Write7BitEncodedInt(typePosition);
         writer.Write(member.Value);
         writer.Write(member.Format);
-        writer.Write(withDefault ? member.Default : string.Empty);
+        writer.Write(withDefault || member.Default.StartsWith(PropertyDefault.DeclaredMark) ? member.Default : string.Empty);
         writer.Write(member.AllowsNull);
         writer.Write(member.ReplacesNull);
         writer.Write7BitEncodedInt(member.TupleNames.Length);
@@ -187,12 +199,7 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
 
     private EncodedSchema Encode(bool withDefaults)
     {
-        var types = new OrderedDictionary<TypeSchema, int> { [this] = 0 };
-        for (var i = 0; i < types.Count; i++)
-        {
-            types.GetAt(i).Key._members.ForEach(member => types.TryAdd(member.Type, types.Count));
-        }
-
+        var types = FindReachable();
         using var stream = new MemoryStream();
         using var writer = new BinaryWriter(stream);
         writer.Write7BitEncodedInt(types.Count);

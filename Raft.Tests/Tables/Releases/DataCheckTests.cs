@@ -425,8 +425,12 @@ public sealed class DataCheckTests
     [Fact]
     public void Rollback_is_ready_and_loses_only_the_table_that_it_would_misread()
     {
-        var group = new ScriptedGroup(3, static () => new Scripted<Pair<int>>());
+        var group = new ScriptedGroup(3, static () => new Scripted<Unpaired>());
         group.Advance(seconds: 5);
+        var beforeTheTable = group.BackUp();
+        Deploy(group, static () => new Scripted<Pair<int>>());
+        Deploy(group, static () => new Scripted<Unpaired>());
+        group.Restore(beforeTheTable);
         Deploy(group, static () => new Scripted<Pair<string>>());
         group.Do(static (Scripted<Pair<string>> later) => later.Data.Changed[1] = "a");
 
@@ -511,6 +515,11 @@ public sealed class DataCheckTests
         public Table<int, int> Same { get; } = new();
 
         public Table<int, T> Changed { get; } = new();
+    }
+
+    private sealed class Unpaired
+    {
+        public Table<int, int> Same { get; } = new();
     }
 
     private sealed class Shouting : Registry

@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Tables;
+using Raft.Tables.Rows;
 using Raft.Tests.Tables.Transactions;
 
 namespace Raft.Tests.Tables.Schemas;
@@ -28,6 +29,23 @@ public sealed class DeclaredSchemaTests
     {
         Usd,
         Gbp,
+    }
+
+    [Flags]
+    private enum TwoRights
+    {
+        Read = 1,
+        Write = 2,
+        All = 3,
+    }
+
+    [Flags]
+    private enum ThreeRights
+    {
+        Read = 1,
+        Write = 2,
+        Delete = 4,
+        All = 7,
     }
 
     [Fact]
@@ -143,45 +161,147 @@ public sealed class DeclaredSchemaTests
         Assert.Contains("'Lat' has the position 1", Change<Point, SwappedPoint>(new(1, 2)));
 
     [Fact]
-    public void Old_row_keeps_the_first_default_of_an_added_property_at_any_depth()
+    public void Changed_default_of_an_added_property_is_refused_until_the_code_says_what_old_rows_read()
     {
-        RequireFirstDefault<Row<int>, InEuros, InDollars>(new(1), static row => row.Unit);
-        RequireFirstDefault<Row<int>, ValidatedEuros, ValidatedDollars>(new(1), static row => row.Unit);
-        RequireFirstDefault<List<Row<int>>, List<InEuros>, List<InDollars>>([new(1)], static rows => rows[0].Unit);
-        RequireFirstDefault<Dictionary<int, Row<int>>, Dictionary<int, InEuros>, Dictionary<int, InDollars>>(
+        RequireDeclaration<Row<int>, InEuros, InDollars, WasInEuros>(new(1), static row => row.Unit);
+        RequireDeclaration<Row<int>, ValidatedEuros, ValidatedDollars, WasValidatedEuros>(new(1), static row => row.Unit);
+        RequireDeclaration<List<Row<int>>, List<InEuros>, List<InDollars>, List<WasInEuros>>([new(1)], static all => all[0].Unit);
+        RequireDeclaration<
+            Dictionary<int, Row<int>>, Dictionary<int, InEuros>, Dictionary<int, InDollars>, Dictionary<int, WasInEuros>>(
             new() { [1] = new(1) }, static rows => rows[1].Unit);
-        RequireFirstDefault<Chain<Row<int>>, Chain<InEuros>, Chain<InDollars>>(
+        RequireDeclaration<Chain<Row<int>>, Chain<InEuros>, Chain<InDollars>, Chain<WasInEuros>>(
             new(new(1), new(new(2), null)), static chain => chain.Next!.Item.Unit);
 
-        static void RequireFirstDefault<TOld, TEuros, TDollars>(TOld row, Func<TDollars, string> unitOf)
+        static void RequireDeclaration<TOld, TEuros, TDollars, TDeclared>(TOld row, Func<TDeclared, string> unitOf)
             where TOld : notnull
             where TEuros : notnull
             where TDollars : notnull
+            where TDeclared : notnull
         {
             var group = Start(1, row);
             Assert.Null(Deploy<int, TEuros>(group));
             Assert.Null(Deploy<int, TOld>(group));
-            Assert.Null(Deploy<int, TDollars>(group));
-            Assert.Equal("EUR", unitOf(Read<TDollars>(group)));
+            Assert.Matches(@"add \[MissingValue\(.EUR.\)\].*add \[MissingValue\(.USD.\)\]", Deploy<int, TDollars>(group));
+            Assert.Null(Deploy<int, TDeclared>(group));
+            Assert.Equal("EUR", unitOf(Read<TDeclared>(group)));
 
-            group.Do(static (Scripted<Table<int, TDollars>> release) => release.Data[2] = release.Data[1]);
-            Assert.Equal("EUR", unitOf(Read<TDollars>(group, key: 2)));
+            group.Do(static (Scripted<Table<int, TDeclared>> release) => release.Data[2] = release.Data[1]);
+            Assert.Equal("EUR", unitOf(Read<TDeclared>(group, key: 2)));
         }
     }
 
     [Fact]
-    public void Default_that_reads_the_clock_is_evaluated_once()
+    public void Corrected_default_outlasts_a_rollback_and_its_attribute()
     {
         var group = Start(1, new Row<int>(1));
-        Assert.Null(Deploy<int, Dated<int>>(group));
-        var first = Read<Dated<int>>(group).Since;
+        Assert.Null(Deploy<int, InDollars>(group));
+        Assert.Null(Deploy<int, WasInEuros>(group));
 
-        // Another type argument stands for another process, which evaluates the initializer again.
-        Assert.Null(Deploy<int, Dated<long>>(group));
-        Assert.Equal(first, Read<Dated<long>>(group).Since);
-        group.Do(static (Scripted<Table<int, Dated<long>>> release) => release.Data[1].Item++);
-        Assert.Equal(first, Read<Dated<long>>(group).Since);
+        Assert.Null(Deploy<int, InDollars>(group));
+        Assert.Equal("EUR", Read<InDollars>(group).Unit);
+        Assert.Null(Deploy<int, InEuros>(group));
+        Assert.Equal("EUR", Read<InEuros>(group).Unit);
     }
+
+    [Fact]
+    public void Default_that_no_row_has_needed_may_change_and_applies_after_a_rollback()
+    {
+        var group = Start(1, new InEuros(1));
+        Assert.Null(Deploy<int, InDollars>(group));
+        Assert.Null(Deploy<int, Row<int>>(group));
+        group.Do(static (Scripted<Table<int, Row<int>>> release) => release.Data[2] = new(2));
+
+        Assert.Null(Deploy<int, InDollars>(group));
+
+        Assert.Equal(("EUR", "USD"), (Read<InDollars>(group).Unit, Read<InDollars>(group, key: 2).Unit));
+    }
+
+    [Fact]
+    public void Default_that_reads_the_clock_is_refused_until_the_code_says_what_old_rows_read()
+    {
+        var group = Start(1, new Row<int>(1));
+
+        Assert.Contains("[MissingValue(\"0001-01-01T00:00:00", Deploy<int, Dated<int>>(group));
+        Assert.Null(Deploy<int, Backdated>(group));
+        Assert.Equal(DateTime.UnixEpoch, Read<Backdated>(group).Since);
+    }
+
+    [Fact]
+    public void Rollback_reads_the_rows_without_a_removed_property_whose_default_varies()
+    {
+        Assert.Equal(default, RollBack(new Dated<int>()).Since);
+        Assert.Equal(14, RollBack(new Doubled(1)).Double);
+        Assert.True(RollBack(new Flagged(1), item: 5000).IsLarge);
+
+        static TRow RollBack<TRow>(TRow row, int item = 7)
+            where TRow : notnull
+        {
+            var group = Start(1, row);
+            Assert.Null(Deploy<int, Row<int>>(group));
+            group.Do((Scripted<Table<int, Row<int>>> release) => release.Data[2] = new(item));
+            Assert.Null(Deploy<int, TRow>(group));
+            return Read<TRow>(group, key: 2);
+        }
+    }
+
+    [Fact]
+    public void Property_that_a_constructor_requires_is_neither_added_nor_removed_without_a_missing_value()
+    {
+        var group = Start(1, new Guarded(1, "EUR"));
+
+        Assert.Contains("rejects the default of the new property 'Unit'", Change<Row<int>, Guarded>(new(1)));
+        Assert.Contains("a rollback could not read", Deploy<int, Row<int>>(group));
+        Assert.Null(Deploy<int, WasInEuros>(group));
+        Assert.Null(Deploy<int, Row<int>>(group));
+    }
+
+    [Fact]
+    public void Constructors_that_disagree_about_an_added_property_are_refused_with_both_values()
+    {
+        Assert.Contains("""[MissingValue("USD")] or [MissingValue("EUR")]""", Change<Row<int>, Disputed>(new(1)));
+        Assert.Contains("""[MissingValue("EUR")] or [MissingValue("")]""", Change<Row<int>, Assigned>(new(1)));
+    }
+
+    [Fact]
+    public void Row_that_changes_its_derived_type_after_a_rollback_keeps_the_unknown_properties_that_both_types_have()
+    {
+        var group = Start<int, OldOrder>(1, new OldPlaced());
+        Assert.Null(Deploy<int, NewOrder>(group));
+        group.Do(static (Scripted<Table<int, NewOrder>> release) =>
+        {
+            release.Data[1] = new NewPlaced(Coupon: "spring", Code: 0) { Note = "gift" };
+            release.Data[2] = new NewPlaced(Coupon: "spring", Code: 7);
+        });
+        Assert.Null(Deploy<int, OldOrder>(group));
+
+        group.Do(static (Scripted<Table<int, OldOrder>> old) => old.Data[1] = new OldShipped());
+        var failure = group.Fail(static (Scripted<Table<int, OldOrder>> old) => old.Data[2] = new OldShipped());
+
+        Assert.Contains("'OldPlaced.Code' holds data", failure.Reason);
+        Assert.Equal(-1, group.RowsOf(RowKind.Table)[0].Value.Span.IndexOf("spring"u8));
+        Assert.Null(Deploy<int, NewOrder>(group));
+        Assert.Equal(new NewShipped(Code: string.Empty) { Note = "gift" }, Read<NewOrder>(group));
+    }
+
+    [Fact]
+    public void Pending_timer_reads_the_declared_values_of_added_properties()
+    {
+        var group = new ScriptedGroup(1, static () => new Paying<Remind>());
+        group.Do<Paying<Remind>>(static (_, context) => context.Schedule("t", TimeSpan.FromSeconds(20), new Remind("a")));
+
+        group.Deploy(static () => new Reminding());
+        group.Advance(seconds: 30);
+
+        Assert.Equal(23, group.Get(static (Reminding release) => release.Data));
+    }
+
+    [Fact]
+    public void Refusal_lists_every_conflict() =>
+        Assert.Matches("(?s)2 problems.*'Line'.*'Number'", Change<Seat, NamedSeat>(new(1, 2)));
+
+    [Fact]
+    public void Combination_of_flags_keeps_its_number() =>
+        Assert.Contains("'Item.All' is stored as 3, but is 7", Change<Row<TwoRights>, Row<ThreeRights>>(new(TwoRights.All)));
 
     [Fact]
     public void Default_that_differs_between_rows_is_refused()
@@ -210,22 +330,22 @@ public sealed class DeclaredSchemaTests
     [InlineData("EUR", true)]
     [InlineData("USD", false)]
     [InlineData("GBP", false)]
-    public void Rollback_may_drop_only_the_first_default_of_an_unknown_property(string unit, bool isFirst)
+    public void Rollback_may_drop_only_the_missing_value_of_an_unknown_property(string unit, bool isMissingValue)
     {
         var group = Start(1, new List<Counter> { new() });
         Assert.Null(Deploy<int, List<InEuros>>(group));
-        Assert.Null(Deploy<int, List<InDollars>>(group));
-        group.Do((Scripted<Table<int, List<InDollars>>> release) => release.Data[1] = [new(1, unit)]);
-        group.Do((Scripted<Table<int, List<InDollars>>> release) => release.Data[2] = [new(1, unit)]);
+        Assert.Null(Deploy<int, List<WasInEuros>>(group));
+        group.Do((Scripted<Table<int, List<WasInEuros>>> release) => release.Data[1] = [new(1, unit)]);
+        group.Do((Scripted<Table<int, List<WasInEuros>>> release) => release.Data[2] = [new(1, unit)]);
         Assert.Null(Deploy<int, List<Counter>>(group));
 
         group.Do(static (Scripted<Table<int, List<Counter>>> release) => release.Data[1][0].Item++);
         var replaced = group.Try(static (Scripted<Table<int, List<Counter>>> release) => release.Data[2][0] = new() { Item = 2 });
 
-        Assert.Equal(isFirst, replaced is not RaftFailure);
-        Assert.Null(Deploy<int, List<InDollars>>(group));
-        Assert.Equal([new(2, unit)], Read<List<InDollars>>(group));
-        Assert.Equal(unit, Read<List<InDollars>>(group, key: 2)[0].Unit);
+        Assert.Equal(isMissingValue, replaced is not RaftFailure);
+        Assert.Null(Deploy<int, List<WasInEuros>>(group));
+        Assert.Equal([new(2, unit)], Read<List<WasInEuros>>(group));
+        Assert.Equal(unit, Read<List<WasInEuros>>(group, key: 2)[0].Unit);
     }
 
     [Theory]
@@ -261,9 +381,9 @@ public sealed class DeclaredSchemaTests
         var group = Start(1, new InEuros(1));
         Assert.Null(Deploy<int, Row<int>>(group));
 
-        Assert.Contains("'Unit' has the name of a removed property", Deploy<int, InDollars>(group));
+        Assert.Contains("'Unit' has the name of a removed property", Deploy<int, WasInEuros>(group));
         Assert.Null(Deploy<int, InEuros>(group));
-        Assert.Null(Deploy<int, InDollars>(group));
+        Assert.Null(Deploy<int, WasInEuros>(group));
         Assert.Null(Deploy<int, Row<long>>(group));
         Assert.Null(Deploy<int, Reclaimed>(group));
         Assert.Equal("EUR", Read<Reclaimed>(group).Unit);
@@ -275,12 +395,12 @@ public sealed class DeclaredSchemaTests
         var group = Start(1, new Row<int>(1));
         Assert.Null(Deploy<int, InEuros>(group));
         Assert.Null(Deploy<int, Row<int>>(group));
-        Assert.Null(Deploy<int, InDollars>(group));
-        Assert.Contains("If it was renamed", Deploy<int, Dated<int>>(group));
+        Assert.Null(Deploy<int, WasInEuros>(group));
+        Assert.Contains("If it was renamed", Deploy<int, Backdated>(group));
 
         Assert.Null(Deploy<int, Row<int>>(group));
 
-        Assert.Null(Deploy<int, Dated<int>>(group));
+        Assert.Null(Deploy<int, Backdated>(group));
     }
 
     [Fact]
@@ -302,19 +422,16 @@ public sealed class DeclaredSchemaTests
     }
 
     [Fact]
-    public void Table_that_an_old_leader_fills_again_is_compared_again()
+    public void Changed_type_of_an_empty_table_stops_the_rollout_at_its_first_server()
     {
         var group = new ScriptedGroup(3, static () => new Scripted<Table<int, int>>());
-        group.Do(static (Scripted<Table<int, int>> old) => old.Data[1] = 1);
-        group.Do(static (Scripted<Table<int, int>> old) => old.Data.Clear());
+        group.Advance(seconds: 5);
         var follower = group.Group.Servers.First(server => server != group.Leader);
         group.Deploy(static () => new Scripted<Table<int, string>>(), follower);
         group.Advance(seconds: 5);
 
-        group.Do(static (Scripted<Table<int, int>> old) => old.Data[1] = 1);
-        group.Advance(seconds: 5);
-
         Assert.IsType<LeadershipTransferFailed>(group.Ask(new TransferLeadership(follower.Id)));
+        group.Do(static (Scripted<Table<int, int>> old) => old.Data[1] = 1);
     }
 
     [Fact]
@@ -434,6 +551,74 @@ public sealed class DeclaredSchemaTests
 
     private sealed record InDollars(int Item, string Unit = "USD");
 
+    private sealed record WasInEuros(int Item, [MissingValue("EUR")] string Unit = "USD");
+
+    private sealed record Guarded(int Item, string Unit)
+    {
+        public string Unit { get; } = Unit ?? throw new ArgumentNullException(nameof(Unit));
+    }
+
+    private sealed class Disputed
+    {
+        public Disputed(string unit = "USD") => Unit = unit;
+
+        private Disputed()
+        {
+        }
+
+        public int Item { get; set; }
+
+        public string Unit { get; } = "EUR";
+    }
+
+    private sealed class Assigned
+    {
+        public Assigned(int item) => (Item, Unit) = (item, "EUR");
+
+        private Assigned()
+        {
+        }
+
+        public int Item { get; }
+
+        public string Unit { get; } = string.Empty;
+    }
+
+    private sealed record Backdated(int Item)
+    {
+        [MissingValue("1970-01-01T00:00:00Z")]
+        public DateTime Since { get; init; } = DateTime.UtcNow;
+    }
+
+    [JsonDerivedType(typeof(OldPlaced), "placed")]
+    [JsonDerivedType(typeof(OldShipped), "shipped")]
+    private abstract record OldOrder;
+
+    private sealed record OldPlaced : OldOrder;
+
+    private sealed record OldShipped : OldOrder;
+
+    [JsonDerivedType(typeof(NewPlaced), "placed")]
+    [JsonDerivedType(typeof(NewShipped), "shipped")]
+    private abstract record NewOrder
+    {
+        public string? Note { get; init; }
+    }
+
+    private sealed record NewPlaced(string Coupon, int Code) : NewOrder;
+
+    private sealed record NewShipped(string Code) : NewOrder;
+
+    [PayloadName("Remind")]
+    private readonly record struct RemindAgain(string To, [MissingValue(20)] int Days, int Times = 3) : IRaftCommand;
+
+    private sealed class Reminding : Scripted<int>
+    {
+        public Reminding() => Command<RemindAgain>(remind => Data = remind.Days + remind.Times);
+    }
+
+    private sealed record NamedSeat(string Line, string Number);
+
     private sealed record Unvalidated(int Item, string Note, string Unit = "EUR", int Count = 3);
 
     private abstract class Validated(int item, int count)
@@ -455,9 +640,15 @@ public sealed class DeclaredSchemaTests
         public string Unit { get; init; } = "USD";
     }
 
+    private sealed class WasValidatedEuros(int item, int count = 3) : Validated(item, count)
+    {
+        [MissingValue("EUR")]
+        public string Unit { get; init; } = "USD";
+    }
+
     private sealed record Reused(int Item, Guid Unit);
 
-    private sealed record Reclaimed(int Item, [PayloadName("Unit")] string Unit);
+    private sealed record Reclaimed(int Item, [PayloadName("Unit")] string Unit = "EUR");
 
     private sealed record Chain<T>(T Item, Chain<T>? Next);
 

@@ -171,13 +171,11 @@ public sealed class SchemaChangeTests
             Assert.Contains(reason, GroupHealth.Of("test", [group.Status]).Problem);
             Assert.Contains(group.Log, static log => $"{log.Message}".Contains("failed its data check"));
 
-            // An empty table may change freely.
+            // In a rollout, the old leader could fill an empty table at any time.
             group.Deploy(static () => new Release<TOld>());
             group.Do(static (Release<TOld> release) => release.Prices.Remove(0, out _));
             group.Deploy(static () => new Release<TNew>());
-            group.Do((Release<TNew> release) => release.Prices[1] = next);
-            Assert.Single(ValuesOf<TNew>(group));
-            Assert.Null(group.Status.ReleaseConflict);
+            Assert.Contains(reason, group.Fail((Release<TNew> release) => release.Prices[1] = next).Reason);
         }
     }
 
@@ -343,6 +341,17 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
+    public void Migrated_type_of_a_table_that_never_had_a_row_is_recorded()
+    {
+        var group = new ScriptedGroup(1, static () => new Migrated());
+        group.Advance(seconds: 10);
+
+        var recorded = ((TypedStateMachine)group.Leader.StateMachine!).Rows.Catalog.Entries;
+
+        Assert.Contains(recorded, static entry => entry is { Name: "Prices", Version: 1 });
+    }
+
+    [Fact]
     public void Gap_in_the_migrations_is_refused_at_startup() =>
         Assert.Contains("number them 1, 2, 3", Assert.Throws<RaftConfigurationException>(new Migrated(2).Validate).Message);
 
@@ -393,9 +402,10 @@ public sealed class SchemaChangeTests
     {
         public Table<TKey, TRow> Prices { get; } = new();
 
-        public Table<int, List<TRow>> Archive { get; } = new();
+        public Table<int, List<Euros>> Archive { get; } = new();
     }
 
+    [RemovedProperty("Archive")]
     private sealed class Renamed
     {
         [PayloadName("Prices")]
@@ -405,6 +415,8 @@ public sealed class SchemaChangeTests
     }
 
     [RemovedProperty("Prices")]
+    [RemovedProperty("Archive")]
+    [RemovedProperty("Added")]
     private sealed class Replaced
     {
         public Table<int, Euros> Tariffs { get; } = new();

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Tables.Json;
 
@@ -8,21 +9,24 @@ internal static class CarryOver
 {
     /// <summary>Returns a written row with the unknown properties of its predecessors, or null if there are none.</summary>
     /// <exception cref="RoundTripException">An unknown property that holds data cannot be kept.</exception>
-    public static byte[]? Merge(RowNode? stored, RowNode written, RowMatcher matcher)
+    public static byte[]? Merge(RowNode? stored, RowNode written, RowMatcher matcher, TypeSchema[] schemas)
     {
         var hasCopied = false;
         foreach (var (predecessor, successor) in matcher.Match(stored, written).ToList())
         {
             foreach (var property in FindUnknown(predecessor))
             {
-                if (successor is not null)
+                var isInherited = successor is null ? null : IsInherited(property, successor, schemas);
+                if (isInherited is true)
                 {
-                    Copy(property, successor);
+                    Copy(property, successor!);
                     hasCopied = true;
                 }
-                else if (property.HoldsData)
+                else if (isInherited is null && property.HoldsData)
                 {
-                    throw Refuse(property, "its list item was replaced by a new object; change it in place, or use a dictionary");
+                    throw Refuse(property, successor is null
+                        ? "its list item was replaced by a new object; change it in place, or use a dictionary"
+                        : $"its object was replaced by a {successor.Shape.Type.Name}, in which it may mean something else");
                 }
             }
         }
@@ -32,16 +36,30 @@ internal static class CarryOver
 
     public static bool HasUnknown(RowNode row) => row.SelfAndDescendants().SelectMany(FindUnknown).Any();
 
-    /// <summary>States a property's default, and returns true, if its value would otherwise be misjudged.</summary>
-    public static bool TryCorrectDefault(JsonObject owner, string name, JsonNode? correct)
+    /// <summary>
+    /// Returns whether an object's successor has an unknown property too; null if that is unclear. If its derived type differs,
+    /// the stored schemas decide: a property of the base type stays, and one of the old type alone goes with that type.
+    /// </summary>
+    private static bool? IsInherited(Property property, RowNode successor, TypeSchema[] schemas)
     {
-        var isMisjudged = DiffersFromDefault(owner, name) == JsonNode.DeepEquals(owner[name], correct);
-        if (isMisjudged)
+        if (property.Owner.Shape.Type == successor.Shape.Type)
         {
-            StateDefault(owner, name, correct);
+            return true;
         }
 
-        return isMisjudged;
+        var answers = from hierarchy in schemas.SelectMany(static schema => schema.FindReachable().Keys)
+                      let before = TypeOf(property.Owner, hierarchy)?.Find(property.Name)
+                      let after = TypeOf(successor, hierarchy)
+                      where before is { IsStored: true } && after is not null
+                      where property.Owner.Discriminator != successor.Discriminator
+                      select after.Find(property.Name) is { IsStored: true } other ? IsSame(before, other) : false;
+        return answers.Distinct().ToList() is [var answer] ? answer : null;
+
+        bool? IsSame(SchemaMember one, SchemaMember other) =>
+            one.Type.Id == other.Type.Id && !successor.Shape.Properties.ContainsKey(property.Name) ? true : null;
+
+        static TypeSchema? TypeOf(RowNode node, TypeSchema hierarchy) =>
+            node.Discriminator is null ? hierarchy : hierarchy.Find($"({node.Discriminator})")?.Type;
     }
 
     private static IEnumerable<Property> FindUnknown(RowNode node)
@@ -59,7 +77,7 @@ internal static class CarryOver
         }
 
         // A default ImmutableArray is named among the nulls, but has no property.
-        return members.Select(static member => member.Key).Union(NullsOf(members))
+        return members.Select(static member => member.Key).Union(MissingProperties.NullsOf(members))
             .Except([JsonContract.Discriminator, JsonDefaults.PropertyName, MissingProperties.Nulls])
             .Where(name => !shape.Properties.ContainsKey(name) && !shape.RemovedProperties.Contains(name))
             .Select(name => new Property(node, name, HoldsData(members, name)));
@@ -76,15 +94,12 @@ internal static class CarryOver
     };
 
     private static bool HoldsData(JsonObject owner, string name) =>
-        NullsOf(owner).Contains(name) || DiffersFromDefault(owner, name);
+        MissingProperties.NullsOf(owner).Contains(name) || DiffersFromDefault(owner, name);
 
     private static bool DiffersFromDefault(JsonObject owner, string name) =>
         owner[JsonDefaults.PropertyName] is JsonObject defaults && defaults.TryGetPropertyValue(name, out var stated)
             ? !JsonNode.DeepEquals(owner[name], stated)
             : owner[name] is { } value && !JsonDefaults.IsImplicitDefault(RowNode.ToBytes(value));
-
-    public static IEnumerable<string> NullsOf(JsonObject owner) =>
-        (owner[MissingProperties.Nulls] as JsonArray)?.GetValues<string>() ?? [];
 
     private static void Copy(Property property, RowNode successor)
     {
@@ -116,7 +131,7 @@ internal static class CarryOver
             StateDefault(target, name, stated?.DeepClone());
         }
 
-        if (NullsOf(source).Contains(name))
+        if (MissingProperties.NullsOf(source).Contains(name))
         {
             target.TryAdd(MissingProperties.Nulls, new JsonArray());
             target[MissingProperties.Nulls]!.AsArray().Add((JsonNode)name);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Raft.Actors.Serialization.Json;
+using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Tables.Json;
 
@@ -118,7 +119,7 @@ internal sealed class RowCodec
     /// <returns>The new row, or null if the value is what this release reads from the stored one.</returns>
     /// <exception cref="RoundTripException">The value cannot be stored, or an unknown property cannot be kept.</exception>
     /// <exception cref="JsonException">This release cannot read the stored row.</exception>
-    public byte[]? Rewrite(object value, ReadOnlySpan<byte> stored, RowMatcher? origins = null)
+    public byte[]? Rewrite(object value, ReadOnlySpan<byte> stored, RowMatcher? origins = null, TypeSchema[]? schemas = null)
     {
         var plainJson = Plain?.TryWrite(value);
         if (plainJson is not null && stored.SequenceEqual(plainJson))
@@ -143,7 +144,8 @@ internal sealed class RowCodec
             return null;
         }
 
-        return KeepUnknown(value, Verify(value, json), stored.SequenceEqual(previousJson) ? null : Parse(stored), origins);
+        var predecessor = stored.SequenceEqual(previousJson) ? null : Parse(stored);
+        return KeepUnknown(value, Verify(value, json), predecessor, origins, schemas);
     }
 
     /// <summary>Returns what <see cref="TryUpdate"/> needs to know about a value before a handler changes it.</summary>
@@ -198,10 +200,11 @@ internal sealed class RowCodec
         }
     }
 
-    private byte[] KeepUnknown(object value, byte[] json, RowNode? stored, RowMatcher? origins)
+    private byte[] KeepUnknown(object value, byte[] json, RowNode? stored, RowMatcher? origins, TypeSchema[]? schemas = null)
     {
         var mayHaveUnknown = origins is not null || (stored is not null && CarryOver.HasUnknown(stored));
-        if (!mayHaveUnknown || CarryOver.Merge(stored, Parse(json).Bind(value), origins ?? new RowMatcher()) is not { } merged)
+        if (!mayHaveUnknown
+            || CarryOver.Merge(stored, Parse(json).Bind(value), origins ?? new(), schemas ?? []) is not { } merged)
         {
             return json;
         }

@@ -24,12 +24,12 @@ internal sealed class RowMatcher
 
     /// <summary>
     /// Returns the stored values with their successors. That is null for an item that has left a list into which a new object
-    /// was put: nothing shows whether that is its changed copy.
+    /// was put: nothing shows whether that is its changed copy. A successor may have another derived type.
     /// </summary>
     public IEnumerable<(RowNode Stored, RowNode? Written)> Match(RowNode? underSameKey, RowNode written)
     {
         var stored = FindOrigin(written) ?? underSameKey;
-        if (stored?.Json is null || written.Json is null || stored.Shape.Type != written.Shape.Type)
+        if (stored?.Json is null || written.Json is null)
         {
             return written.Children.SelectMany(child => Match(null, child));
         }

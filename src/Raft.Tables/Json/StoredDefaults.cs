@@ -1,23 +1,26 @@
 using System.Text.Json.Nodes;
+using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Tables.Json;
 
 /// <summary>
-/// Gives a row that was stored before a property was added that property's first default, as PostgreSQL does after
-/// <c>ADD COLUMN</c>. Its value thus stays the same if a later release changes the initializer, or that reads the clock.
+/// Gives a row that lacks a property the recorded default. A new build whose default differs is refused, so that is usually the
+/// code's own. But one that has served is never refused, and an initializer may read today's date, or a setting.
 /// </summary>
 internal sealed class StoredDefaults
 {
     private readonly TypeSchema _declared;
-    private readonly TypeSchema[] _stored;
 
     private StoredDefaults(TypeSchema declared, TypeSchema[] stored, string overrides)
     {
         _declared = declared;
-        _stored = stored;
+        Schemas = stored;
         Overrides = overrides;
     }
+
+    /// <summary>The schemas of the releases that have led, the earliest first.</summary>
+    public TypeSchema[] Schemas { get; }
 
     /// <summary>Lists the stored defaults that differ from this release's own.</summary>
     public string Overrides { get; }
@@ -37,33 +40,25 @@ internal sealed class StoredDefaults
             .Where(old => old.Default != property.Key.Default)
             .Select(static old => $"{old.Name}={old.Default} ")));
         var areConstant = added.TrueForAll(static property => property.Key.Initializer?.IsConstant != false);
-        var hasUnknown = visited.Any(static pair => pair.Stored.Members.Any(old => IsUnknown(old, pair.Declared)));
+
+        // A row that changes its derived type needs the schemas for its unknown properties.
+        var hasUnknown = visited.Any(static pair => pair.Stored.Members.Any(static old => old.Role == MemberRole.DerivedType))
+            && visited.Any(static pair => pair.Stored.Members.Any(old => old.IsStored && pair.Declared.Find(old.Name) is null));
         return areConstant && overrides.Length == 0 && !hasUnknown ? null : new StoredDefaults(declared, stored, overrides);
     }
 
-    /// <summary>Returns a row with the properties that it lacks, and with the first defaults of its unknown ones.</summary>
+    /// <summary>Returns a row with the properties that it lacks.</summary>
     public ReadOnlyMemory<byte> Complete(ReadOnlyMemory<byte> json)
     {
         var row = JsonNode.Parse(json.Span);
         var isComplete = true;
         foreach (var (owner, property) in FindMissing(row))
         {
-            if ((FindFirst(owner, property.Name) ?? property).Default is not (PropertyDefault.Varying or "") and var value)
+            var isComputed = WasDropped(owner, property) && property.Initializer!.DependsOn(owner.Json);
+            if (!isComputed && FindValue(owner, property) is { } value)
             {
                 owner.Json[property.Name] = JsonNode.Parse(value);
                 isComplete = false;
-            }
-        }
-
-        // A writer states its own defaults. But a property that is dropped would return with its first, which may differ.
-        foreach (var owner in SchemaObject.FindAll(row, _declared, _stored))
-        {
-            foreach (var first in owner.Json.Select(member => FindFirst(owner, member.Key)).OfType<SchemaMember>().ToList())
-            {
-                if (IsUnknown(first, owner.Declared) && first.Default is not (PropertyDefault.Varying or ""))
-                {
-                    isComplete &= !CarryOver.TryCorrectDefault(owner.Json, first.Name, JsonNode.Parse(first.Default));
-                }
             }
         }
 
@@ -76,18 +71,23 @@ internal sealed class StoredDefaults
     {
         foreach (var (owner, property) in FindMissing(JsonNode.Parse(json)))
         {
-            if (property.Initializer?.DependsOn(owner.Json) == true)
+            var initializer = property.Initializer!;
+            var isVarying = initializer.DependsOn(owner.Json)
+                ? !WasDropped(owner, property)
+                : initializer.IsVarying && FindValue(owner, property) is null;
+            if (isVarying)
             {
-                throw new NotSupportedException(SchemaComparison.DescribeVarying($"'{property.Name}'"));
+                throw new NotSupportedException(initializer.DescribeVarying($"'{property.Name}'"));
             }
         }
     }
 
-    private static bool IsUnknown(SchemaMember stored, TypeSchema declared) =>
-        stored.IsStored && declared.Find(stored.Name) is null;
+    private static string? FindValue(SchemaObject owner, SchemaMember property) =>
+        property.Initializer!.Resolve(PropertyDefault.FindRecorded(owner.Stored, property.Name));
 
-    private static SchemaMember? FindFirst(SchemaObject owner, string property) =>
-        owner.Stored.Select(old => old.Find(property)).FirstOrDefault(static old => old?.IsStored == true);
+    /// <summary>A rollback must read the rows of a release that has dropped a property, so its initializer may compute.</summary>
+    private static bool WasDropped(SchemaObject owner, SchemaMember property) =>
+        owner.Stored.Select(old => old.Find(property.Name)?.IsStored == true).SkipWhile(static has => !has).Contains(false);
 
     /// <summary>Returns each property of this release with its counterpart in a stored schema, or with null.</summary>
     private static IEnumerable<(SchemaMember Own, SchemaMember? Old)> Pair(
@@ -109,9 +109,8 @@ internal sealed class StoredDefaults
     }
 
     private IEnumerable<(SchemaObject Owner, SchemaMember Property)> FindMissing(JsonNode? row) =>
-        from owner in SchemaObject.FindAll(row, _declared, _stored)
+        from owner in SchemaObject.FindAll(row, _declared, Schemas)
         from property in owner.Declared.Members
-        where property.IsStored && !owner.Json.ContainsKey(property.Name)
-        where !CarryOver.NullsOf(owner.Json).Contains(property.Name)
+        where property.Initializer is not null && MissingProperties.IsAbsent(owner.Json, property.Name)
         select (owner, property);
 }

@@ -210,7 +210,8 @@ internal sealed class CompositeKey : KeyCodec
 
     private sealed record Part(MemberInfo Member, KeyCodec Codec)
     {
-        public string Name { get; } = JsonRules.FindPayloadName(Member, Member.ReflectedType!) ?? Member.Name;
+        public string Name { get; } =
+            StoredMembers.FindAttribute<PayloadNameAttribute>(Member, Member.ReflectedType!)?.Name ?? Member.Name;
 
         public Func<object, object?> Get { get; } =
             Member is PropertyInfo property ? MethodInvoker.Create(property.GetMethod!).Invoke : ((FieldInfo)Member).GetValue;

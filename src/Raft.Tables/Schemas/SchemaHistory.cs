@@ -3,8 +3,8 @@ using Raft.Actors.Protocol.Serialization;
 namespace Raft.Tables.Schemas;
 
 /// <summary>
-/// The schemas of all releases that have led while a table had rows, or of the root row. None is dropped until it is empty,
-/// because a row may have properties from each.
+/// The schemas of all releases that have led, for one table or for the root row. None is dropped, because a row may have
+/// properties from each.
 /// </summary>
 /// <param name="Schemas">
 /// The schemas' IDs, each with the version of its rows, in the order in which they have led. One that has returned after a

@@ -64,7 +64,7 @@ internal static class SchemaRows
         }
     }
 
-    /// <summary>Returns the schemas of the root row, and of the tables that have rows.</summary>
+    /// <summary>Returns the schemas of the root row and of the tables.</summary>
     public static SchemaCatalog ReadTables(IRowReader rows)
     {
         var entries = new List<SchemaEntry>();
@@ -73,7 +73,7 @@ internal static class SchemaRows
             var prefix = row.KeySpan[1..].ToArray();
             var kind = RowKeys.KindOf(prefix);
             var name = kind == RowKind.Table ? RowKeys.TableOf(prefix) : string.Empty;
-            if (kind != RowKind.Catalog && HasRows(rows, prefix))
+            if (kind != RowKind.Catalog)
             {
                 var history = SchemaHistory.Decode(row.Value);
                 entries.AddRange(history.Schemas.Select(one => new SchemaEntry(kind, name, one.Version, Read(rows, one.Id))));
@@ -82,8 +82,6 @@ internal static class SchemaRows
 
         return new SchemaCatalog(entries);
     }
-
-    public static bool HasRows(IRowReader rows, byte[] prefix) => KeyRange.All.Read(rows, prefix).Any();
 
     private static TypeSchema DecodeSchema(StoredRow row)
     {

@@ -3,10 +3,10 @@ using Raft.Tables.Rows;
 
 namespace Raft.Tables.Schemas;
 
-/// <summary>Tracks which stored schemas have data, so that a release is compared only after a change.</summary>
+/// <summary>Tracks which stored schemas are in use, so that a release is compared only after a change.</summary>
 internal sealed class SchemaUsage
 {
-    // The number of timers or messages by their schema's ID. A table has 1 under the hash of its name while it has rows.
+    // The number of timers or messages by their schema's ID.
     private readonly Dictionary<(RowKind Kind, ulong Id), int> _used = [];
 
     // An outbox or a queue is empty between most of its items, and must not be compared again for each.
@@ -17,13 +17,13 @@ internal sealed class SchemaUsage
     private SchemaCatalog? _tables;
     private SchemaCatalog? _catalog;
 
-    /// <summary>Whether this release was found to fit all schemas that have data.</summary>
+    /// <summary>Whether this release was found to fit all schemas in use.</summary>
     public bool IsKnownCompatible { get; private set; }
 
     /// <summary>The number of schemas and histories that were stored.</summary>
     public long Changes { get; private set; }
 
-    /// <summary>Returns the schemas that have data. It is the same instance until they change.</summary>
+    /// <summary>Returns the schemas in use. It is the same instance until they change.</summary>
     public SchemaCatalog GetCatalog(IRowReader rows) => _catalog ??= ReadCatalog(rows);
 
     public void MarkCompatible()
@@ -62,18 +62,6 @@ internal sealed class SchemaUsage
         IsKnownCompatible = false;
     }
 
-    /// <param name="count">A row of <see cref="RowKind.Count"/>.</param>
-    public void OnCountStored(StoredRow count)
-    {
-        var table = Capabilities.Hash(count.KeySpan);
-        var hasRows = count.Value.Span.ContainsAnyExcept((byte)0);
-        if (hasRows != _used.ContainsKey((RowKind.Table, table)))
-        {
-            _tables = null;
-            Count(RowKind.Table, table, hasRows ? 1 : -1);
-        }
-    }
-
     /// <summary>Counts a timer or a message that was added or removed. Without an ID, there is nothing to count.</summary>
     public void Count(RowKind kind, ulong? schemaId, int change)
     {
@@ -99,7 +87,7 @@ internal sealed class SchemaUsage
     private SchemaCatalog ReadCatalog(IRowReader rows)
     {
         _tables ??= SchemaRows.ReadTables(rows);
-        var effects = _used.Keys.Where(static used => used.Kind != RowKind.Table)
+        var effects = _used.Keys
             .Select(used => (used.Kind, Schema: SchemaRows.Read(rows, used.Id)))
             .Select(static used => new SchemaEntry(used.Kind, used.Schema.Name, Version: 0, used.Schema))
             .ToList();

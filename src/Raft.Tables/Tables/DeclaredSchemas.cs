@@ -31,6 +31,9 @@ internal sealed class DeclaredSchemas(RowType type, KeyCodec? keys, ImmutableArr
         }
     }
 
+    /// <inheritdoc cref="RowType.GetWrittenVersion"/>
+    public int GetWrittenVersion(int groupVersion) => type.GetWrittenVersion(groupVersion);
+
     /// <summary>Returns the schema of one version; null if this release lacks that migration.</summary>
     public TypeSchema? Find(int version)
     {

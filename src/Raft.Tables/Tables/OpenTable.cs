@@ -21,7 +21,6 @@ internal sealed class OpenTable
     // One for each index that the handler has read.
     private ChangeTracker[] _changes = [];
     private CatalogEntry? _catalog;
-    private bool _isHistoryObsolete;
     private int? _recordedVersion;
 
     // Null until a row is added or removed. It is written once, with the rows.
@@ -34,7 +33,7 @@ internal sealed class OpenTable
         Definition = definition;
         Indexes = new OpenIndexes(transaction, this);
         _catalog = definition.ReadCatalog(transaction);
-        (_defaults, _isHistoryObsolete) = definition.Schemas.Open(transaction);
+        _defaults = definition.Schemas.Open(transaction);
         if (!transaction.Level.HasServed && definition.FindDoubt(transaction) is { } doubt)
         {
             throw new NotSupportedException(doubt);
@@ -389,15 +388,14 @@ internal sealed class OpenTable
     {
         if (_recordedVersion != written.Version)
         {
-            Definition.Schemas.Record(_transaction, written.Version, _isHistoryObsolete);
+            Definition.Schemas.Record(_transaction, written.Version);
             _recordedVersion = written.Version;
-            _isHistoryObsolete = false;
         }
     }
 
     private void RecordKeyType()
     {
-        // The key's type can differ only if the table was empty.
+        // The entry is missing before the first row, and outdated after a key was widened or wrapped.
         if (_catalog?.KeyType != Definition.KeyType)
         {
             _catalog = new CatalogEntry(Definition.KeyType);

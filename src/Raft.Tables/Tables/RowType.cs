@@ -220,7 +220,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
 
         if (StageOf(old) == stage)
         {
-            return CodecAt(stage).Rewrite(value, Complete(old).Span, origins);
+            return CodecAt(stage).Rewrite(value, Complete(old).Span, origins, old.Defaults?.Schemas);
         }
 
         if (FindUnknown(old) is { } unknown)

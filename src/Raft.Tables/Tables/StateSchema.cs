@@ -142,16 +142,16 @@ internal sealed class StateSchema
         (table?.Schemas ?? _rootSchemas!).GetDefaults(rows);
 
     /// <summary>
-    /// Returns whether the leader has yet to record its release. Even one that only reads gives old rows the defaults of its new
-    /// properties, which later releases must keep.
+    /// Returns whether the leader has yet to record its release. It does so before it writes any row, so that the next release
+    /// is compared with it.
     /// </summary>
-    public bool IsUnrecorded(IRowReader rows, bool hasServed) => Schemas.Any(schemas => schemas.IsUnrecorded(rows, hasServed));
+    public bool IsUnrecorded(IRowReader rows, SchemaLevel level) => Schemas.Any(schemas => schemas.IsUnrecorded(rows, level));
 
     public void Record(Transaction transaction)
     {
-        foreach (var schemas in Schemas.Where(schemas => schemas.IsUnrecorded(transaction, transaction.Level.HasServed)))
+        foreach (var schemas in Schemas.Where(schemas => schemas.IsUnrecorded(transaction, transaction.Level)))
         {
-            schemas.Record(transaction, version: null);
+            schemas.Record(transaction, schemas.Declared.GetWrittenVersion(transaction.Level.Version));
         }
     }
 
@@ -267,7 +267,7 @@ internal sealed class StateSchema
 
     private object ReadRoot(Transaction transaction)
     {
-        var (defaults, _) = _rootSchemas!.Open(transaction);
+        var defaults = _rootSchemas!.Open(transaction);
         var row = transaction.Seek(RowKeys.Root, SeekMode.At);
         if (_tablesOnlyRoot is var (decodedRow, decoded) && row?.HasSameBytes(decodedRow) == true)
         {
@@ -320,7 +320,7 @@ internal sealed class StateSchema
         try
         {
             // A handler may assign the state without reading it.
-            var defaults = _rootSchemas?.Open(transaction).Defaults ?? [];
+            var defaults = _rootSchemas?.Open(transaction) ?? [];
             var found = transaction.Seek(RowKeys.Root, SeekMode.At);
             RowValue? stored = found is { } row ? RowValue.Decode(row.Value, defaults) : null;
             var version = transaction.Level.Version;

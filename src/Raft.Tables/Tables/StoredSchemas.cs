@@ -26,62 +26,44 @@ internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix)
         }
     }
 
-    /// <summary>Compares this release with the history. Without rows, any schema is fine.</summary>
-    public SchemaVerdict Judge(IRowReader rows) =>
-        Compare(rows) is { HasOthers: true } comparison && SchemaRows.HasRows(rows, prefix) ? comparison.Verdict : default;
+    /// <summary>Compares this release with the history, even without rows: an older leader may add one at any time.</summary>
+    public SchemaVerdict Judge(IRowReader rows) => Compare(rows)?.Verdict ?? default;
 
     /// <summary>Returns the defaults that the rows of each version need.</summary>
     public ImmutableDictionary<int, StoredDefaults> GetDefaults(IRowReader rows) => Compare(rows)?.Defaults ?? [];
 
-    /// <summary>Refuses rows that this release would misread, and returns what a transaction needs to use them.</summary>
-    /// <returns>The defaults, and whether the history is obsolete: it has other schemas, but there are no rows.</returns>
+    /// <summary>Refuses rows that this release would misread, and returns their defaults.</summary>
     /// <exception cref="NotSupportedException">This release would misread the rows.</exception>
-    public (ImmutableDictionary<int, StoredDefaults> Defaults, bool IsObsolete) Open(Transaction transaction)
+    public ImmutableDictionary<int, StoredDefaults> Open(Transaction transaction)
     {
-        if (Compare(transaction) is not { } comparison)
-        {
-            return ([], false);
-        }
-
-        if (comparison.HasOthers && !SchemaRows.HasRows(transaction, prefix))
-        {
-            return ([], true);
-        }
-
-        return comparison.Verdict.For(transaction.Level.HasServed) is { } conflict
+        var comparison = Compare(transaction);
+        return comparison?.Verdict.For(transaction.Level.HasServed) is { } conflict
             ? throw new NotSupportedException(conflict)
-            : (comparison.Defaults, false);
+            : comparison?.Defaults ?? [];
     }
 
-    /// <summary>Returns whether this release can use the stored rows, but is not the latest in their history.</summary>
-    public bool IsUnrecorded(IRowReader rows, bool hasServed) => Compare(rows) is { IsRecorded: false } comparison
-        && comparison.Verdict.For(hasServed) is null && SchemaRows.HasRows(rows, prefix);
+    /// <summary>Returns whether this release can use the rows, but is not the latest in their history.</summary>
+    public bool IsUnrecorded(IRowReader rows, SchemaLevel level) =>
+        Judge(rows).For(level.HasServed) is null && Compare(rows)?.Covers(declared.GetWrittenVersion(level.Version)) != true;
 
     /// <summary>Makes this release the latest in the history.</summary>
     /// <param name="transaction">The transaction.</param>
-    /// <param name="version">The version of the row that it writes; null if it writes none.</param>
-    /// <param name="isObsolete">Whether to drop the earlier schemas; see <see cref="Open"/>.</param>
-    public void Record(Transaction transaction, int? version, bool isObsolete = false)
+    /// <param name="version">The version in which it writes rows.</param>
+    public void Record(Transaction transaction, int version)
     {
-        var comparison = isObsolete ? null : Compare(transaction);
-        if (comparison is not { IsRecorded: true } || (version is not null && !comparison.Versions.Contains(version.Value)))
+        var comparison = Compare(transaction);
+        if (comparison?.Covers(version) != true)
         {
-            StoreHistory(transaction, version, comparison);
+            StoreHistory(transaction, comparison?.History ?? SchemaHistory.Empty, [version, .. comparison?.Versions ?? []]);
         }
     }
 
-    private void StoreHistory(Transaction transaction, int? version, Comparison? comparison)
+    private void StoreHistory(Transaction transaction, SchemaHistory history, int[] versions)
     {
-        var history = comparison?.History ?? SchemaHistory.Empty;
-        var versions = comparison?.Versions ?? [];
-        foreach (var own in declared.Entries.Where(own => own.Version == version || versions.Contains(own.Version)))
+        foreach (var own in declared.Entries.Where(own => versions.Contains(own.Version)))
         {
-            // The defaults that were stored first apply, even if this process has evaluated others.
-            var schema = history.Schemas.Where(stored => stored.Version == own.Version)
-                .Select(stored => SchemaRows.Read(transaction, stored.Id))
-                .FirstOrDefault(stored => stored.Id == own.Type.Id, own.Type);
-            Store(transaction, schema);
-            history = history.Append((own.Version, schema.Stored.Id));
+            Store(transaction, own.Type);
+            history = history.Append((own.Version, own.Type.Stored.Id));
         }
 
         transaction.Put(_key, history.Encode());
@@ -105,7 +87,6 @@ internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix)
         return new Comparison(bytes, history, [.. versions.Select(static schemas => schemas.Key)], declared.Compare(stored))
         {
             Defaults = DeclaredSchemas.FindDefaults(stored, declared.Find),
-            HasOthers = !stored.TrueForAll(IsOwn),
             IsRecorded = versions.All(schemas => IsOwn(schemas.Last())),
         };
 
@@ -116,8 +97,8 @@ internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix)
     {
         public required ImmutableDictionary<int, StoredDefaults> Defaults { get; init; }
 
-        public required bool HasOthers { get; init; }
-
         public required bool IsRecorded { get; init; }
+
+        public bool Covers(int version) => IsRecorded && Versions.Contains(version);
     }
 }

@@ -104,14 +104,13 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
             return null;
         }
 
-        if (!IsNameDeclared && last.Retired.Contains(name) && SchemaRows.HasRows(rows, Prefix))
+        if (!IsNameDeclared && last.Retired.Contains(name) && KeyRange.All.Read(rows, Prefix).Any())
         {
-            return $"the table {name} has the name of a removed one, and would show the rows that are left. Give it another "
-                + $"stored name with [PayloadName], or add [PayloadName(\"{name}\")] if you want them back";
+            return $"the table {name} has the name of a removed one, and would show the rows that are left. Take them back with "
+                + $"[PayloadName(\"{name}\")], or give it another stored name with [PayloadName]";
         }
 
-        var lacked = last.Current.Except(KnownNames)
-            .FirstOrDefault(other => SchemaRows.HasRows(rows, RowKeys.TablePrefix(other)));
+        var lacked = last.Current.Except(KnownNames).FirstOrDefault();
         return lacked is null
             ? null
             : $"the table {name} is new, and this release lacks the stored table {lacked}. If it was renamed, add "

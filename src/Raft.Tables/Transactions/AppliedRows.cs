@@ -52,8 +52,8 @@ internal sealed class AppliedRows
     /// <inheritdoc cref="DataCheck.Rows"/>
     public IRowReader Reader => Check?.Rows ?? Store;
 
-    /// <summary>Whether this release's schemas were found among the stored ones since those last changed.</summary>
-    public bool AreSchemasRecorded { get; set; }
+    /// <summary>The group's version for which this release's schemas are known to be recorded; null if none.</summary>
+    public int? RecordedVersion { get; set; }
 
     public SchemaUsage Schemas { get; private set; } = new();
 
@@ -142,7 +142,7 @@ internal sealed class AppliedRows
             KeyCount = loaded.KeyCount;
             OldestKeyAt = loaded.OldestKeyAt;
             Check = null;
-            AreSchemasRecorded = false;
+            RecordedVersion = null;
             Schemas = loaded.Schemas;
         }
     }
@@ -190,18 +190,14 @@ internal sealed class AppliedRows
             case RowKind.Catalog:
                 // A backup with an unreadable entry is rejected here, before it replaces the state.
                 _ = CatalogEntry.Decode(row.Value);
-                AreSchemasRecorded = false;
                 break;
             case RowKind.Schema:
                 SchemaRows.Validate(row);
                 Schemas.OnSchemaStored(row);
-                AreSchemasRecorded = false;
+                RecordedVersion = null;
                 break;
             case RowKind.Writer:
                 Stamp = WriterStamp.Decode(row.Value);
-                break;
-            case RowKind.Count:
-                Schemas.OnCountStored(row);
                 break;
             case RowKind.Timer:
                 var timer = TimerRows.ReadTimer(row);

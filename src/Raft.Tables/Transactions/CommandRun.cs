@@ -121,7 +121,7 @@ internal sealed class CommandRun
         return _body.Kind == WriteKind.Bookkeeping ? evaluation : ApplyLimits(evaluation);
     }
 
-    // A table without rows accepts any schema. Rows in the schema of a release that must be rolled back would prevent that.
+    // A new table accepts any schema. That of a release which must be rolled back would bind the corrected one.
     private void RefuseSchemaOfConflictingRelease(StoredRow[] writes)
     {
         // A build that has served is the one to roll back to.

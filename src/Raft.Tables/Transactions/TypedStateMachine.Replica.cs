@@ -136,9 +136,12 @@ public abstract partial class TypedStateMachine
     internal Apply? FindMaintenance(SchemaLevel level, bool mayBackfill)
     {
         // A release with a conflict must leave the data as it is.
-        Rows.AreSchemasRecorded = Rows.AreSchemasRecorded
-            || (!level.HasConflict && !Schema.IsUnrecorded(Rows.Store, level.HasServed));
-        if (IsEpochDue || (!level.HasConflict && !Rows.AreSchemasRecorded))
+        if (!level.HasConflict && Rows.RecordedVersion != level.Version && !Schema.IsUnrecorded(Rows.Store, level))
+        {
+            Rows.RecordedVersion = level.Version;
+        }
+
+        if (IsEpochDue || (!level.HasConflict && Rows.RecordedVersion != level.Version))
         {
             return new Apply(EffectFormat.WriteMaintenance(isBackfill: false));
         }

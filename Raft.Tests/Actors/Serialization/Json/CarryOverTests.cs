@@ -99,7 +99,7 @@ public sealed class CarryOverTests
     }
 
     [Fact]
-    public void Data_of_a_derived_type_is_kept_until_the_type_changes()
+    public void Data_of_a_derived_type_is_kept_and_without_its_schema_the_type_cannot_change()
     {
         var codec = RowCodec.Of(typeof(Step));
         var stored = """{"$type":"wait","@defaults":{"New":1},"Days":1,"New":0}"""u8.ToArray();
@@ -107,7 +107,19 @@ public sealed class CarryOverTests
         var json = codec.Rewrite(new Wait(2), stored);
 
         Assert.Equal("""{"$type":"wait","@defaults":{"New":1},"Days":2,"New":0}""", Encoding.UTF8.GetString(json!));
-        Assert.Equal(codec.Write(new Stop()), codec.Rewrite(new Stop(), stored));
+        Assert.Contains("'Wait.New'", Assert.Throws<RoundTripException>(() => codec.Rewrite(new Stop(), stored)).Message);
+        Assert.Equal(codec.Write(new Stop()), codec.Rewrite(new Stop(), """{"$type":"wait","Days":1,"New":0}"""u8));
+    }
+
+    [Fact]
+    public void Data_within_a_shared_property_is_kept_when_the_derived_type_changes()
+    {
+        var stored = """{"a":{"$type":"wait","Days":1,"Line":{"Count":1,"New":5}}}"""u8;
+        var steps = new Dictionary<string, IStaffed> { ["a"] = new StaffedStop(new OldLine { Count = 2 }) };
+
+        var json = RowCodec.Of(steps.GetType()).Rewrite(steps, stored);
+
+        Assert.Equal("""{"a":{"$type":"stop","Line":{"Count":2,"New":5}}}""", Encoding.UTF8.GetString(json!));
     }
 
     [Fact]
@@ -258,6 +270,14 @@ public sealed class CarryOverTests
     private sealed record Wait(int Days) : Step;
 
     private sealed record Stop : Step;
+
+    [JsonDerivedType(typeof(StaffedWait), "wait")]
+    [JsonDerivedType(typeof(StaffedStop), "stop")]
+    private interface IStaffed;
+
+    private sealed record StaffedWait(int Days, OldLine Line) : IStaffed;
+
+    private sealed record StaffedStop(OldLine Line) : IStaffed;
 
     private sealed record Plan(int Count, [property: JsonConverter(typeof(WaitConverter))] Wait Wait);
 

@@ -6,9 +6,14 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.FSharp.Collections;
 using Microsoft.FSharp.Core;
+using Raft;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Serialization.Json;
 using Raft.Tables.Json;
+using Raft.Tests.Actors.Serialization.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;
+
+[assembly: NotStoredMember(typeof(PlainDataTests.Entity<>), "_events")]
 
 namespace Raft.Tests.Actors.Serialization.Json;
 
@@ -23,20 +28,26 @@ public sealed class PlainDataTests
     ];
 
     [Theory]
-    [InlineData(typeof(Secretive<int>), "'Secretive<Int32>._secret' is a private field; write 'public Int32 Secret { get;")]
-    [InlineData(typeof(Rounding), "'Rounding.Price' has hand-written accessors; write 'public Decimal Price { get;")]
+    [InlineData(typeof(Secretive<int>), "'Secretive<Int32>._secret' is a private field; add [JsonInclude] to store it")]
+    [InlineData(typeof(Rounding), "'Rounding.Price' has hand-written accessors; add [field: JsonInclude]")]
     [InlineData(typeof(Caching), "'Caching.Total' has hand-written accessors")]
-    [InlineData(typeof(Capturing), "'Capturing.count' is a private field")]
+    [InlineData(typeof(Capturing), "'Capturing.Count' is a constructor parameter")]
     [InlineData(typeof(Inheriting), "'Rounding.Price' has hand-written accessors")]
     [InlineData(typeof(Internal), "'Internal.Count' is not public; add [JsonInclude]")]
-    [InlineData(typeof(Status), "the static instance 'Status.Open'; store an enum")]
-    [InlineData(typeof(Plan), "the static instance 'Plan.Free'")]
-    [InlineData(typeof(Rate), "the static instance 'Rate.Low'")]
-    [InlineData(typeof(Unit), "the static instance 'Units.Metre'")]
-    [InlineData(typeof(Team), "the static instance 'Team.Red'")]
+    [InlineData(typeof(Unit), "static instances, such as 'Units.Metre' and 'Units.Second'")]
+    [InlineData(typeof(Team), "static instances, such as 'Team.Red' and 'Team.Blue'")]
+    [InlineData(typeof(Shelf), "'Shelf.View' is a view of the collection in 'Items'")]
+    [InlineData(typeof(Store), "'Store.Names' is a view of the collection in 'Stock'")]
+    [InlineData(typeof(ILookup<int, int>), "it is no standard collection")]
+    [InlineData(typeof(IGrouping<int, int>), "it is no standard collection")]
+    [InlineData(typeof(BitArray), "it is no standard collection")]
+    [InlineData(typeof(FSharpChoice<int, string>), "has no JSON form")]
+    [InlineData(typeof(FSharpMap<Tuple<int, int>, int>), "the keys of an F# map must be")]
+    [InlineData(typeof(IActorRef), "store its path as a string")]
+    [InlineData(typeof(Misdeclared), "the [MissingValue] of 'Count', many, is no Int32")]
     [InlineData(typeof(Basket), "it is no standard collection; use a List<T>")]
     [InlineData(typeof(BigInteger), "write a class MyConverter : JsonConverter<BigInteger>")]
-    [InlineData(typeof(Lazy<int>), "that type of .NET has no JSON form")]
+    [InlineData(typeof(Lazy<int>), "that type has no JSON form")]
     [InlineData(typeof(int[,]), "use an array of arrays")]
     [InlineData(typeof(Triple), "only its first element would be stored")]
     [InlineData(typeof(Action), "means nothing in another process")]
@@ -61,6 +72,12 @@ public sealed class PlainDataTests
 
     [Theory]
     [InlineData(typeof(Money))]
+    [InlineData(typeof(Status))]
+    [InlineData(typeof(Rate))]
+    [InlineData(typeof(Template))]
+    [InlineData(typeof(LazyShelf))]
+    [InlineData(typeof(PassedShelf))]
+    [InlineData(typeof(FSharpMap<string, FSharpSet<int>>))]
     [InlineData(typeof(Currency))]
     [InlineData(typeof(Extensible))]
     [InlineData(typeof(Encapsulated<int, string>))]
@@ -70,6 +87,57 @@ public sealed class PlainDataTests
     [InlineData(typeof(Vector2))]
     [InlineData(typeof(KeyValuePair<Half, Version>))]
     public void Plain_type_is_accepted_at_any_depth(Type type) => Assert.All(Nest(type), static outer => RowCodec.Of(outer));
+
+    [Theory]
+    [InlineData(typeof(Plan), "'Plan.Pro'")]
+    [InlineData(typeof(Label), "'Label.Open'")]
+    [InlineData(typeof(Tariff), "'Tariffs.Night'")]
+    [InlineData(typeof(Signal), "'Signal.Stop'")]
+    public void Static_instances_that_mislead_only_in_rows_are_accepted_in_messages(Type type, string instance)
+    {
+        foreach (var outer in Nest(type))
+        {
+            var refusal = Assert.Throws<NotSupportedException>(() => RowCodec.Of(outer));
+
+            Assert.Contains(instance, refusal.Message);
+            Assert.Contains("[StoredAsCopy]", refusal.Message);
+            _ = new PayloadCodec([outer]);
+        }
+    }
+
+    [Fact]
+    public void Singleton_messages_are_sent()
+    {
+        var codec = new PayloadCodec([typeof(GetCount), typeof(Signal), typeof(Plan)]);
+
+        Assert.All<object>(
+            [GetCount.Instance, Signal.Stop, Plan.Pro],
+            message => Assert.IsType(message.GetType(), codec.Decode(codec.EncodeRequest(message))));
+    }
+
+    [Fact]
+    public void Refusal_lists_every_problem_also_within_a_refused_field()
+    {
+        var message = Assert.Throws<NotSupportedException>(() => RowCodec.Of(typeof(Order))).Message;
+
+        string[] parts = ["4 problems", "'Order._lines'", "'Order._buyer'", "'Rounding.Price'", "'Order.Total'"];
+        Assert.All(parts, part => Assert.Contains(part, message));
+    }
+
+    [Fact]
+    public void Private_field_of_a_package_is_refused_with_the_line_that_excludes_it()
+    {
+        var refusal = Assert.Throws<NotSupportedException>(() => RowCodec.Of(typeof(Unexcluded)));
+        var row = new Excluded { Count = 1 };
+        row.Raise(5);
+
+        Assert.Contains("""[assembly: NotStoredMember(typeof(Component), "_events")]""", refusal.Message);
+        Assert.Equal("""{"Count":1}"""u8, RowCodec.Of(typeof(Excluded)).Write(row));
+    }
+
+    [Fact]
+    public void View_that_only_the_public_constructor_creates_is_refused() =>
+        Assert.Contains("is a view", Record.Exception(() => RowCodec.Of(typeof(Rack)).Write(new Rack(1))).Message);
 
     [Fact]
     public void FSharp_option_is_judged_and_stored_as_its_value()
@@ -137,7 +205,9 @@ public sealed class PlainDataTests
 
     private sealed class Status(string code)
     {
-        public static readonly Status Open = new("open");
+        private static readonly Status _open = new("open");
+
+        public static Status Open => _open;
 
         public string Code { get; } = code;
     }
@@ -163,6 +233,8 @@ public sealed class PlainDataTests
     private static class Units
     {
         public static readonly Unit Metre = new("m");
+
+        public static Unit Second { get; set; } = new("s");
     }
 
     private sealed class Team
@@ -191,6 +263,129 @@ public sealed class PlainDataTests
         public static readonly Currency Euro = new("EUR");
         public static readonly Currency Dollar = new("USD");
     }
+
+    private sealed record Label(string Code, string Text)
+    {
+        public static Label Open => new("open", "Open");
+
+        public static Label Closed => new("closed", "Closed");
+    }
+
+    private sealed record Tariff(string Code, decimal Price);
+
+    private static class Tariffs
+    {
+        public static readonly Tariff Day = new("day", 2);
+        public static readonly Tariff Night = new("night", 1);
+    }
+
+    [StoredAsCopy]
+    private sealed record Template(string Code, decimal Price)
+    {
+        public static readonly Template Small = new("small", 1);
+        public static readonly Template Large = new("large", 2);
+    }
+
+    private sealed class GetCount
+    {
+        public static readonly GetCount Instance = new();
+
+        private GetCount()
+        {
+        }
+    }
+
+    private abstract class Signal
+    {
+        public static readonly Signal Go = new GoSignal();
+        public static readonly Signal Stop = new StopSignal();
+    }
+
+    private sealed class GoSignal : Signal;
+
+    private sealed class StopSignal : Signal;
+
+    private sealed class Shelf
+    {
+        public Shelf() => View = Items.AsReadOnly();
+
+        public List<int> Items { get; } = [];
+
+        [NotStored]
+        public IReadOnlyList<int> View { get; }
+    }
+
+    private sealed class Store
+    {
+        public Store() => Names = Stock.Value.Keys.Where(static name => name.Length > 0);
+
+        public Box<Dictionary<string, int>> Stock { get; } = new([]);
+
+        [NotStored]
+        public IEnumerable<string> Names { get; }
+    }
+
+    private sealed class LazyShelf
+    {
+        public List<int> Items { get; } = [];
+
+        [NotStored]
+        public IReadOnlyList<int> View => field ??= Items.AsReadOnly();
+    }
+
+    private sealed class PassedShelf(List<int> items)
+    {
+        public List<int> Items { get; } = items;
+
+        [NotStored]
+        public IReadOnlyList<int> View { get; } = items.AsReadOnly();
+    }
+
+    private sealed class Rack
+    {
+        public Rack(int item)
+        {
+            Items.Add(item);
+            View = Items.AsReadOnly();
+        }
+
+        private Rack()
+        {
+        }
+
+        public List<int> Items { get; } = [];
+
+        [NotStored]
+        public IReadOnlyList<int>? View { get; }
+    }
+
+    private sealed record Misdeclared([MissingValue("many")] int Count);
+
+    private sealed class Order
+    {
+        private readonly List<Rounding> _lines = [];
+        private int _buyer;
+
+        public IReadOnlyList<Rounding> Lines => _lines;
+
+        public BigInteger Total { get; set; }
+
+        public int NextBuyer() => ++_buyer;
+    }
+
+    internal abstract class Entity<TEvent>
+    {
+        private readonly List<TEvent> _events = [];
+
+        public void Raise(TEvent raised) => _events.Add(raised);
+    }
+
+    private sealed class Excluded : Entity<int>
+    {
+        public int Count { get; set; }
+    }
+
+    private sealed class Unexcluded : System.ComponentModel.Component;
 
     private sealed class Extensible
     {
