@@ -15,6 +15,7 @@ public sealed class GeneratedReleaseTests(ITestOutputHelper output)
         #nullable enable annotations
         using System;
         using System.Collections.Generic;
+        using System.Runtime.InteropServices;
         using System.Text.Json;
         using System.Text.Json.Serialization;
         using Raft;
@@ -35,23 +36,32 @@ public sealed class GeneratedReleaseTests(ITestOutputHelper output)
     [Trait("Category", LongTest.Category)]
     public void Random_release_is_refused_or_keeps_every_value()
     {
-        var setting = Environment.GetEnvironmentVariable("RAFT_TEST_RELEASES");
-        var count = setting is null ? PairsPerAssembly : int.Parse(setting, CultureInfo.InvariantCulture);
+        var first = ReadSetting("RAFT_TEST_FIRST_RELEASE") ?? 1;
+        var count = ReadSetting("RAFT_TEST_RELEASES") ?? PairsPerAssembly;
 
-        var outcomes = Enumerable.Range(1, count).Chunk(PairsPerAssembly).SelectMany(Run).ToList();
+        var outcomes = Enumerable.Range(first, count).Chunk(PairsPerAssembly).SelectMany(Run).ToList();
 
         output.WriteLine(string.Join(", ", outcomes.CountBy(static outcome => outcome)));
-        Assert.Equal(["kept", "refused"], outcomes.Distinct().Order(StringComparer.Ordinal));
+        Assert.Equal(["corrected", "kept", "refused"], outcomes.Distinct().Order(StringComparer.Ordinal));
     }
 
-    private static Assembly Compile(string name, IEnumerable<ReleaseSource> sources)
+    private static int? ReadSetting(string name) =>
+        Environment.GetEnvironmentVariable(name) is { } setting ? int.Parse(setting, CultureInfo.InvariantCulture) : null;
+
+    private static Assembly Compile(string name, IEnumerable<object> sources, int defaultValue = ReleaseTrial.FirstDefault)
     {
-        var syntax = CSharpSyntaxTree.ParseText(Preamble + string.Concat(sources));
+        var defaults = $"public static class Defaults {{ public const int Value = {defaultValue}; }} public class {name};";
+        var syntax = CSharpSyntaxTree.ParseText(Preamble + defaults + string.Concat(sources));
         using var image = new MemoryStream();
         var result = CSharpCompilation.Create(name, [syntax], References, new(OutputKind.DynamicallyLinkedLibrary)).Emit(image);
         Assert.True(result.Success, string.Join('\n', result.Diagnostics.Take(5)));
         return Assembly.Load(image.ToArray());
     }
+
+    private static bool HasDefault(string source) => source.Contains(ReleaseSource.MissingValueMark, StringComparison.Ordinal);
+
+    private static string Declare(string source) =>
+        source.Replace(ReleaseSource.MissingValueMark, $"[MissingValue({ReleaseTrial.CorrectedDefault})]");
 
     private IEnumerable<string> Run(int[] seeds)
     {
@@ -60,17 +70,34 @@ public sealed class GeneratedReleaseTests(ITestOutputHelper output)
         var edits = Array.ConvertAll(after, static source => new ReleaseEdits(source));
         var older = Compile($"Older{seeds[0]}", before);
         var newer = Compile($"Newer{seeds[0]}", after);
+        var withDefaults = after.Select(static source => $"{source}").Where(HasDefault).ToList();
+        var corrected = Compile($"Corrected{seeds[0]}", withDefaults, ReleaseTrial.CorrectedDefault);
+        var declared = new Lazy<Assembly>(() => Compile($"Declared{seeds[0]}", withDefaults.Select(Declare), defaultValue: 7));
         foreach (var (i, seed) in seeds.Index())
         {
             var entry = $"{before[i].Namespace}.Entry";
             var outcome = "failed";
-            var trial = new ReleaseTrial(seed, older.GetType(entry)!, newer.GetType(entry)!, edits[i]);
-            if (Record.Exception(() => outcome = trial.Run() ? "kept" : "refused") is { } failure)
+            if (Record.Exception(RunTrials) is { } failure)
             {
                 output.WriteLine($"Seed {seed} ({string.Join(", ", edits[i].Names)}): {failure.Message}\n{before[i]}{after[i]}");
             }
 
             yield return outcome;
+
+            void RunTrials()
+            {
+                var isKept = CreateTrial().Run();
+                if (corrected.GetType(entry) is not { } third)
+                {
+                    outcome = isKept ? "kept" : "refused";
+                    return;
+                }
+
+                CreateTrial().RunCorrection(third, () => declared.Value.GetType(entry)!);
+                outcome = "corrected";
+            }
+
+            ReleaseTrial CreateTrial() => new(seed, older.GetType(entry)!, newer.GetType(entry)!, edits[i]);
         }
     }
 }

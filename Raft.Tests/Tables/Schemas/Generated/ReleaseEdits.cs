@@ -8,7 +8,7 @@ internal sealed class ReleaseEdits
     public ReleaseEdits(ReleaseSource source)
     {
         _source = source;
-        AreListed = source.Pick(true, false, false);
+        AreListed = source.Pick(true, false);
         for (var count = AreListed ? source.Pick(1, 2, 3) : 1; Names.Count < count;)
         {
             var (name, tryApply) = source.Pick(AreListed ? ListedEdits : OtherEdits);
@@ -41,13 +41,17 @@ internal sealed class ReleaseEdits
     private (string, Func<bool>)[] ListedEdits =>
     [
         Edit("add a property", Objects, one => one.Members.Insert(0, new(CreateUnshared('P'), _source.CreateValue(depth: 2)))),
+        Edit("add a property with a default", Objects, one => AddDefault(one, isAssignedInBody: false)),
+        Edit("add a property to a base type", OfKind(DeclarationKind.Abstract), one =>
+            one.Members.Add(new(CreateUnshared('B'), _source.CreateValue(depth: 3)))),
+        Edit("encapsulate a property", Settable, static one => one.IsEncapsulated = true),
         Edit("remove a property", Objects.Where(static one => one.Members is [{ Attribute: null }, _, ..]), one =>
             one.Attributes += $"[RemovedProperty(\"{RemoveFirst(one)}\")]"),
         Edit("reorder properties", Objects, static one => one.Members.Reverse()),
         Edit("append an enum member", Enums, one => one.Members.Add(new(CreateUnshared('M'), type: null))),
         Edit("add a derived type", OfKind(DeclarationKind.Abstract), one => Unshared.Add(_source.DeclareDerived(one).Name)),
         Edit("widen an integer", UsesOf("int"), static one => one.Template = "long"),
-        Edit("allow null", UsesOf("int", "string").Where(static one => !one.IsInKey), static one => one.Template += "?"),
+        Edit("allow null", UsesOf("int", "string").Where(IsValue), static one => one.Template += "?"),
         Edit("exchange a list for an array", UsesOf("List<{0}>"), static one => one.Template = "{0}[]"),
         Edit("wrap a key", UsesOf(ReleaseSource.Scalars).Where(static one => one.IsInKey), Wrap),
         Edit("rename a member and declare it", Members.Where(IsPlain), static one =>
@@ -89,12 +93,16 @@ internal sealed class ReleaseEdits
             "JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)")),
         Edit("format a number", Properties.Where(static one => one.Type!.Template == "int"), one => one.Attribute =
             _source.Pick("JsonConverter(typeof(Negating))", "JsonNumberHandling(JsonNumberHandling.WriteAsString)")),
+        Edit("assign a default in a constructor", OfKind(DeclarationKind.Entity), one => AddDefault(one, isAssignedInBody: true)),
         Edit("change a default", Settable.Where(static one => one.Type!.Template == "int"), static one => one.Initializer = "5"),
         Edit("add a varying default", OfKind(DeclarationKind.Class), one => one.Members.Add(
             new(CreateUnshared('P'), _source.Use("Guid", isInKey: false)) { Initializer = "Guid.NewGuid()" })),
     ];
 
     private static bool IsPlain(Member member) => member.Attribute is null;
+
+    private bool IsValue(TypeUse use) =>
+        !use.IsInKey && !UsesOf("Dictionary<{0}, {1}>").Any(dictionary => dictionary.Arguments[0] == use);
 
     private (string, Func<bool>) Edit<T>(string name, IEnumerable<T> targets, Action<T> apply)
         where T : class
@@ -124,6 +132,14 @@ internal sealed class ReleaseEdits
         Unshared.Add(name);
         return name;
     }
+
+    private void AddDefault(Declaration owner, bool isAssignedInBody) =>
+        owner.Members.Add(new(CreateUnshared('D'), new TypeUse { Template = "int", IsInKey = false })
+        {
+            HasDefault = true,
+            IsAssignedInBody = isAssignedInBody,
+            Initializer = owner.Kind == DeclarationKind.Class ? "Defaults.Value" : null,
+        });
 
     private string RemoveFirst(Declaration owner)
     {

@@ -3,6 +3,9 @@ namespace Raft.Tests.Tables.Schemas.Generated;
 /// <summary>The C# of a random table's key and row. A seed always yields the same.</summary>
 internal sealed class ReleaseSource
 {
+    /// <summary>Precedes each property that has a default. A later release replaces it by an attribute.</summary>
+    public const string MissingValueMark = "/* missing value */";
+
     public static readonly string[] Scalars =
         ["int", "int", "long", "string", "string", "decimal", "double", "float", "bool", "Guid", "DateTime", "DateTimeOffset"];
 
@@ -19,7 +22,7 @@ internal sealed class ReleaseSource
         _random = new Random(seed);
         Namespace = $"Pair{seed}";
         _key = CreateKey(depth: 0);
-        _row = Use(CreateObject(depth: 0));
+        _row = Use(_random.Next(5) == 0 ? CreateHierarchy() : CreateObject(depth: 0));
     }
 
     public string Namespace { get; }
@@ -106,7 +109,7 @@ internal sealed class ReleaseSource
 
     private Declaration CreateObject(int depth)
     {
-        var kind = Pick(DeclarationKind.Record, DeclarationKind.Class);
+        var kind = Pick(DeclarationKind.Record, DeclarationKind.Struct, DeclarationKind.Class, DeclarationKind.Entity);
         var declared = Declare(kind, isInKey: false, CreateProperties(() => CreateValue(depth)));
         if (_random.Next(6) == 0)
         {
@@ -117,6 +120,14 @@ internal sealed class ReleaseSource
         {
             const string Omitted = "JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)";
             declared.Members.Add(new Member(CreateName('P'), Use("int", isInKey: false)) { Attribute = Omitted });
+        }
+
+        if (kind == DeclarationKind.Class && _random.Next(3) == 0)
+        {
+            declared.Members.Insert(0, new Member(CreateName('P'), new TypeUse { Template = "Guid", IsInKey = false })
+            {
+                Initializer = "Guid.NewGuid()",
+            });
         }
 
         return declared;

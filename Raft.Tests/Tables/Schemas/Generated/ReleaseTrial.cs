@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Raft.Tests.Tables.Transactions;
 
 namespace Raft.Tests.Tables.Schemas.Generated;
@@ -7,8 +8,11 @@ namespace Raft.Tests.Tables.Schemas.Generated;
 /// <param name="older">The first release's record with the properties Key and Row.</param>
 /// <param name="newer">That of the second.</param>
 /// <param name="edits">Their difference.</param>
-internal sealed class ReleaseTrial(int seed, Type older, Type newer, ReleaseEdits edits)
+internal sealed partial class ReleaseTrial(int seed, Type older, Type newer, ReleaseEdits edits)
 {
+    public const int FirstDefault = 41;
+    public const int CorrectedDefault = 42;
+
     private const int RowsPerRelease = 5;
 
     private readonly ScriptedGroup _group = new(1, () => Create(older));
@@ -22,23 +26,34 @@ internal sealed class ReleaseTrial(int seed, Type older, Type newer, ReleaseEdit
         void TryAdd(ReleaseValues values);
 
         void RewriteAll();
+
+        /// <summary>Stores a random row, perhaps of another derived type, under a key.</summary>
+        void Replace(int position, ReleaseValues values);
+
+        void Clear();
     }
 
     /// <summary>Returns whether the second release was accepted. It throws if a value was not kept.</summary>
     public bool Run()
     {
+        var wasAcceptedWhileEmpty = seed % 3 == 0 && TryDeployWhileEmpty();
         AddRows(mustFitOlder: false);
         var original = Read(omitted: []);
         var shared = Read(edits.Unshared);
         if (Deploy(newer) is { } refusal)
         {
             Assert.False(edits.AreListed, $"a listed change was refused: {refusal}");
+
+            // In a rollout, the old leader could have added these rows after the other servers were upgraded.
+            var isOfTypes = refusal.StartsWith("this release cannot use", StringComparison.Ordinal);
+            Assert.False(wasAcceptedWhileEmpty && isOfTypes, $"the types were accepted while the table was empty: {refusal}");
             RequireDeployed(older);
             RequireRows("a refused release", original, omitted: []);
             return false;
         }
 
         RequireRows("the deploy", shared, edits.Unshared);
+        RequireDefaults(FirstDefault);
         var upgraded = Read(omitted: []);
         _group.Do(static (IRelease release) => release.RewriteAll());
         RequireRows("a write", upgraded, omitted: []);
@@ -52,13 +67,44 @@ internal sealed class ReleaseTrial(int seed, Type older, Type newer, ReleaseEdit
 
         RequireDeployed(newer);
         RequireRows("a write after the rollback", upgraded, omitted: []);
+
+        // After another change, such as a removed enum member, the first release may write what the second cannot read.
+        if (edits.AreListed)
+        {
+            ReplaceAfterRollback();
+        }
+
         return true;
     }
 
+    /// <summary>Rolls the second release back before it writes, and deploys it with other defaults.</summary>
+    /// <param name="corrected">The second release with <see cref="CorrectedDefault"/>.</param>
+    /// <param name="declared">Returns that release with the attributes that its refusal asks for.</param>
+    public void RunCorrection(Type corrected, Func<Type> declared)
+    {
+        AddRows(mustFitOlder: true);
+        var wasRefused = Deploy(newer) is not null;
+        RequireDeployed(older);
+        AddRows(mustFitOlder: true);
+        if (Deploy(corrected) is { } refusal)
+        {
+            Assert.Contains($"[MissingValue({CorrectedDefault})]", refusal);
+            Assert.Contains($"[MissingValue({(wasRefused ? 0 : FirstDefault)})]", refusal);
+            RequireDeployed(declared());
+        }
+
+        RequireDefaults(CorrectedDefault);
+    }
+
+    [GeneratedRegex(@"\bD\d+: (-?\d+)")]
+    private static partial Regex DefaultedProperty();
+
     private static TypedStateMachine Create(Type entry)
     {
-        Type[] types = [entry.GetProperty("Key")!.PropertyType, entry.GetProperty("Row")!.PropertyType];
-        return (TypedStateMachine)Activator.CreateInstance(typeof(Release<,>).MakeGenericType(types))!;
+        // A simulated server identifies its build by the name of its class.
+        var build = entry.Assembly.GetType(entry.Assembly.GetName().Name!)!;
+        Type[] types = [entry.GetProperty("Key")!.PropertyType, entry.GetProperty("Row")!.PropertyType, build];
+        return (TypedStateMachine)Activator.CreateInstance(typeof(Release<,,>).MakeGenericType(types))!;
     }
 
     private string? Deploy(Type entry)
@@ -73,6 +119,47 @@ internal sealed class ReleaseTrial(int seed, Type older, Type newer, ReleaseEdit
         var refusal = Deploy(entry);
         Assert.True(refusal is null, $"the way back was refused: {refusal}");
     }
+
+    private bool TryDeployWhileEmpty()
+    {
+        _group.Advance(seconds: 5);
+        if (seed % 2 == 0)
+        {
+            AddRows(mustFitOlder: false);
+            _group.Do(static (IRelease release) => release.Clear());
+        }
+
+        var isAccepted = Deploy(newer) is null;
+        RequireDeployed(older);
+        return isAccepted;
+    }
+
+    /// <summary>Whatever the first release stores under a key, the row keeps the added properties.</summary>
+    private void ReplaceAfterRollback()
+    {
+        var added = ReadAddedProperties();
+        RequireDeployed(older);
+        for (var position = 0; position < added.Count; position++)
+        {
+            _group.Try((IRelease release) => release.Replace(position, new(_random, edits.Unshared, mustFitOlder: true)));
+        }
+
+        RequireDeployed(newer);
+        Assert.Equal(added, ReadAddedProperties());
+    }
+
+    private List<string> ReadAddedProperties()
+    {
+        var added = newer.GetProperty("Row")!.PropertyType.GetProperties().Where(one => edits.Unshared.Contains(one.Name));
+        return _group.Get((IRelease release) => release.Entries
+            .Select(entry => ReleaseValues.Render(added.Select(property => property.GetValue(entry.Row)), omitted: []))
+            .ToList());
+    }
+
+    /// <summary>Verifies the rows of the first release. An added struct is zeroed, so nothing within it has a default.</summary>
+    private void RequireDefaults(int expected) => Assert.All(
+        DefaultedProperty().Matches(Read([.. edits.Unshared.Where(static name => name[0] != 'D')])),
+        match => Assert.Equal($"{expected}", match.Groups[1].Value));
 
     private void AddRows(bool mustFitOlder) => _group.Do((IRelease release) =>
     {
@@ -96,7 +183,7 @@ internal sealed class ReleaseTrial(int seed, Type older, Type newer, ReleaseEdit
 
     private sealed record Counted<TRow>(TRow Row, int Writes);
 
-    private sealed class Release<TKey, TRow> : Scripted<Table<TKey, Counted<TRow>>>, IRelease
+    private sealed class Release<TKey, TRow, TBuild> : Scripted<Table<TKey, Counted<TRow>>>, IRelease
         where TKey : notnull
         where TRow : notnull
     {
@@ -104,6 +191,11 @@ internal sealed class ReleaseTrial(int seed, Type older, Type newer, ReleaseEdit
 
         public void TryAdd(ReleaseValues values) =>
             Data.TryAdd((TKey)values.Create(typeof(TKey))!, new((TRow)values.Create(typeof(TRow))!, Writes: 0));
+
+        public void Replace(int position, ReleaseValues values) =>
+            Data[Data.Keys.ElementAt(position)] = new((TRow)values.Create(typeof(TRow))!, Writes: 0);
+
+        public void Clear() => Data.Clear();
 
         public void RewriteAll()
         {

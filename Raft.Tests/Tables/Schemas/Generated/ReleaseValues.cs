@@ -112,7 +112,7 @@ internal sealed class ReleaseValues(Random random, HashSet<string> unshared, boo
         var constructor = type.GetConstructors().Single();
         var parameters = constructor.GetParameters();
         var created = constructor.Invoke([.. parameters.Select(one => CreateMember(one.ParameterType, one.Name!))]);
-        foreach (var property in parameters is [] ? type.GetProperties() : [])
+        foreach (var property in type.GetProperties().ExceptBy(parameters.Select(static one => one.Name), static one => one.Name))
         {
             property.SetValue(created, CreateMember(property.PropertyType, property.Name));
         }
