@@ -64,8 +64,10 @@ internal static class StoredMembers
     }
 
     /// <summary>Returns the constructors that create a new object, rather than a copy or one to load.</summary>
-    public static IEnumerable<ConstructorInfo> ConstructorsOf(Type type) => type.GetConstructors(Instance).Where(constructor =>
-        constructor.GetParameters() is [var first, ..] ? first.ParameterType != type : constructor.IsPublic);
+    /// <remarks>Reflection cannot call one that takes a span.</remarks>
+    public static IEnumerable<ConstructorInfo> ConstructorsOf(Type type) => type.GetConstructors(Instance)
+        .Where(one => one.GetParameters() is [var first, ..] ? first.ParameterType != type : one.IsPublic)
+        .Where(static one => one.GetParameters().All(static parameter => !parameter.ParameterType.IsByRefLike));
 
     /// <summary>Returns the parameter that has a property's name; null if a constructor has none.</summary>
     public static ParameterInfo? FindParameter(ConstructorInfo constructor, JsonPropertyInfo property)

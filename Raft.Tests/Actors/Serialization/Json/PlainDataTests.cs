@@ -8,7 +8,6 @@ using Microsoft.FSharp.Collections;
 using Microsoft.FSharp.Core;
 using Raft;
 using Raft.Actors.Protocol.Serialization;
-using Raft.Actors.Serialization.Json;
 using Raft.Tables.Json;
 using Raft.Tests.Actors.Serialization.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;

@@ -29,6 +29,7 @@ public sealed class StoredMembersTests
     [Theory]
     [InlineData(typeof(Line), """ "Price":0,"Count":1,"Speed":1}""")]
     [InlineData(typeof(Initialized), """ "Count":1,"Unit":"EUR"}""")]
+    [InlineData(typeof(Parsed), """ "Length":0}""")]
     [InlineData(typeof(Member), """ "IsActive":true}""")]
     [InlineData(typeof(Declared), """ "Count":2,"Rate":1.50,"Speed":1,"Tags":["a"]}""")]
     public void Missing_property_has_the_value_that_the_code_declares_at_any_depth(Type type, string expected)
@@ -71,6 +72,11 @@ public sealed class StoredMembersTests
     private readonly record struct Initialized(int Count = 1)
     {
         public string Unit { get; init; } = "EUR";
+    }
+
+    private readonly struct Parsed(ReadOnlySpan<char> text)
+    {
+        public int Length { get; } = text.Length;
     }
 
     private sealed class Member
