@@ -39,7 +39,8 @@ internal sealed partial record Mutation
     private static IEnumerable<Mutation> TransactionRows =>
     [
         ForTransactions("an unknown property is dropped", "Typed/Tables/RowType.cs",
-            "CodecAt(stage).Rewrite(value, Complete(old).Span, origins)", "CodecAt(stage).Write(value)", needs: "release"),
+            "CodecAt(stage).Rewrite(value, Complete(old).Span, origins, old.Defaults?.Schemas)", "CodecAt(stage).Write(value)",
+            needs: "release"),
         ForTransactions("a removed row keeps its index entries", "Typed/Tables/OpenTable.cs",
             "Indexes.Update(key.Span, stored, after: null);", string.Empty),
         ForTransactions("a new index counts as complete", Corrections,
