@@ -92,6 +92,10 @@ public sealed class ArchiveCommandTests : IDisposable
         await using var app = await StartAsync();
         await Poll.UntilPassedAsync(async () =>
             Assert.Contains("archive restore", (await HostCommands.RunAsync(_environment, "status")).Output));
+        var (code, preview, note) = await HostCommands.RunAsync(_environment, "archive", "restore", "--latest");
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Matches("(?s)into these new groups.*shelf: would be replayed up to index.*timer resume --group shelf", preview);
+        Assert.Matches("replayed nothing.*archive verify.*--yes", note);
         await RunAsync("archive", "restore", "--latest", "--yes");
         var shelf = app.Services.GetRequiredService<RaftClient>();
         await shelf.ApplyAsync(new Shelf.Add(Item, 4));

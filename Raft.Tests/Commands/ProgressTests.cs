@@ -31,6 +31,27 @@ public sealed class ProgressTests
         ],
         await GetLinesAsync([10, 1, 1, 1, 1, 1]));
 
+    [Fact]
+    public async Task Time_left_of_a_step_does_not_count_the_earlier_steps()
+    {
+        using var output = new StringWriter();
+        var time = new FakeTimeProvider();
+        await new ProgressBar("connecting", time).WriteLinesAsync(output, report =>
+        {
+            (string, double)[] reports = [("reading", 0.2), ("reading", 0.6), ("replaying", 0), ("replaying", 0.1)];
+            foreach (var (activity, fraction) in reports)
+            {
+                time.Advance(TimeSpan.FromSeconds(1));
+                report(new ProgressReport(0, fraction, activity, IsStep: true));
+            }
+
+            time.Advance(TimeSpan.FromSeconds(1));
+            return Task.FromResult(0);
+        });
+
+        Assert.Equal("replaying: 0 MiB, 10 %, 9 s left", output.ToString().Trim());
+    }
+
     /// <summary>Transfers one of 20 MiB after each pause, and returns the output.</summary>
     private static async Task<string[]> GetLinesAsync(int[] pauseSeconds)
     {

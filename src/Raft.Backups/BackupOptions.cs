@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Raft.Backups;
 
 /// <summary>The options of a backup or a restore.</summary>
@@ -36,9 +38,16 @@ public sealed record RestoreOptions : BackupOptions
 /// <param name="Activity">The current group, and what it is waiting for, if anything.</param>
 /// <param name="Bytes">The number of bytes of the archive that have been written or read.</param>
 /// <param name="Fraction">
-/// The completed share, from 0 to 1. A backup gives each group the same share, and estimates its progress in it.
+/// The completed share, from 0 to 1. A backup gives each group the same share, and estimates its progress in it. A replay of
+/// the log archive has several steps for each group, and counts the share and the bytes of the current one.
 /// </param>
-public sealed record BackupProgress(string Activity, long Bytes, double Fraction);
+public sealed record BackupProgress(string Activity, long Bytes, double Fraction)
+{
+    /// <summary>Whether the share and the bytes start again with the next activity.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool IsStep { get; init; }
+}
 
 /// <summary>The exception that is thrown when a backup or a restore fails because of the cluster, not the archive.</summary>
 /// <param name="message">The cause and the remedy.</param>

@@ -1,11 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json.Nodes;
 using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
 using Raft.Backups.Archiving;
-using Raft.Backups.Stores;
 
 namespace Raft.Commands;
 
@@ -89,7 +88,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         async (parsed, file) =>
         {
             var codec = options.Backups.CodecOf(parsed);
-            var manifest = await BackupCommands.DownloadAsync(options, parsed, ExportPath(parsed), file, codec);
+            var path = $"/archive/export{TargetOf(parsed)}";
+            var manifest = await BackupCommands.DownloadAsync(options, parsed, path, file, codec);
             var heading = $"{file}: written; {(codec.Encrypts ? "encrypted" : "not encrypted")}";
             return await BackupCommands.PrintAsync(options, parsed, manifest, heading);
         });
@@ -99,7 +99,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         var verify = new CliCommand("verify", "Replay the archive, by default to its latest write, and discard the result");
         return WithTarget(verify).WithAction(async parsed =>
         {
-            var path = ExportPath(parsed, requiresTarget: false);
+            var path = $"/archive/export{TargetOf(parsed, requiresTarget: false)}";
             var manifest = await BackupCommands.DownloadAsync(
                 options, parsed, path, static write => write(new ArchiveWriter(Stream.Null)));
             return await BackupCommands.PrintAsync(options, parsed, manifest, "the archive can restore this");
@@ -112,24 +112,53 @@ internal sealed class ArchiveCommands(ServerOptions options)
         var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment") { yes });
         return restore.WithAction(async parsed =>
         {
-            var path = ExportPath(parsed, isForRestore: true);
-            await using var replayed = await BackupFiles.CreateTemporaryAsync();
-
-            // The archive may be encrypted, so its content must not reach this machine's disk in the clear.
-            var codec = new ObjectCodec(EncryptionKeys.Parse("a new key", RandomNumberGenerator.GetHexString(64)));
-            var manifest = await BackupCommands.DownloadAsync(options, parsed, path, async write =>
+            var query = TargetOf(parsed);
+            if (!parsed.GetValue(yes))
             {
-                BackupManifest written = null!;
-                replayed.SetLength(0);
-                await codec.EncodeAsync(replayed, async output => written = await write(new(output)), CancellationToken.None);
-                return written;
-            });
-            replayed.Position = 0;
-            var restoring = new RestoreOptions { IsDryRun = !parsed.GetValue(yes) };
-            var exit = await BackupCommands.RestoreAsync(options, parsed, "the replayed archive", replayed, codec, restoring);
-            await NameOmittedAsync(parsed, manifest);
-            return exit;
+                return await PreviewAsync(parsed, query);
+            }
+
+            var restored = await BackupCommands.RestoreFromArchiveAsync(options, parsed, $"/archive/restore{query}");
+            await BackupCommands.PrintRestoredAsync(options, parsed, restored, "the replayed archive: restored");
+            await NameOmittedAsync(parsed, restored.Groups.Select(static group => group.Name));
+            return ExitCode.Success;
         });
+    }
+
+    private async Task<int> PreviewAsync(ParseResult parsed, string query)
+    {
+        var response = await SendAsync(parsed, HttpMethod.Post, $"/archive/preview{query}");
+        var groups = ArchiveFormat.Read<RestorePreview[]>(Encoding.UTF8.GetBytes(response["groups"]!.ToJsonString()));
+        await PrintAsync(parsed, response, DescribePreview(groups));
+        await NameOmittedAsync(parsed, groups.Select(static group => group.Name));
+        await parsed.Error().WriteLineAsync(
+            "this preview replayed nothing, so it would not notice a damaged object; 'raftctl archive verify' with the same "
+            + "target does. Nothing was changed; add --yes to proceed");
+        return ExitCode.Failure;
+    }
+
+    private static IEnumerable<string> DescribePreview(RestorePreview[] groups)
+    {
+        yield return groups.All(static group => group.IsWaiting)
+            ? "the archive would be restored into these new groups. If its cluster still runs, stop here, and rehearse on a copy "
+                + "of the store"
+            : $"the archive {BackupCommands.WouldReplace}";
+        foreach (var group in groups)
+        {
+            string?[] facts =
+            [
+                $"would be replayed up to index {group.Index} of {ArchiveNames.Format(group.Time)} in timeline {group.Timeline}",
+                group.OtherTimelines is { } others ? $"not from {others}" : null,
+                group.IsForeign ? "from another cluster or group" : null,
+                group.IsStale ? BackupCommands.StaleWarning : null,
+            ];
+            yield return $"  {group.Name}: {string.Join("; ", facts.OfType<string>())}";
+        }
+
+        foreach (var group in groups.Where(static group => group.IsPausedAsCopy))
+        {
+            yield return string.Join(Environment.NewLine, BackupCommands.AdviceOnPause(group.Name));
+        }
     }
 
     private CliCommand StartEmpty()
@@ -171,7 +200,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         return command;
     }
 
-    private string ExportPath(ParseResult parsed, bool isForRestore = false, bool requiresTarget = true)
+    private string TargetOf(ParseResult parsed, bool requiresTarget = true)
     {
         var time = ParseTime(_time.Name, parsed.GetValue(_time));
         var index = parsed.GetValue(_index);
@@ -182,9 +211,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
             throw new UsageException("give exactly one of --latest, --time and --index");
         }
 
-        return "/archive/export" + QueryOf(
-            parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)),
-            ("restore", isForRestore ? "true" : null));
+        return QueryOf(parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)));
     }
 
     private string[] GroupsOf(ParseResult parsed) => BackupCommands.TargetsOf(options.UrlsOf(parsed), parsed.All(_groups));
@@ -193,7 +220,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         BackupCommands.Query(GroupsOf(parsed), parameters);
 
     /// <summary>An operator who restores a lost cluster must not believe that groups without an archive are back too.</summary>
-    private async Task NameOmittedAsync(ParseResult parsed, BackupManifest manifest)
+    private async Task NameOmittedAsync(ParseResult parsed, IEnumerable<string> included)
     {
         if (GroupsOf(parsed).Length > 0)
         {
@@ -203,7 +230,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         using var servers = options.ServersOf(parsed);
         var omitted = (await servers.GetJsonAsync("/groups", CancellationToken.None))["groups"]!.AsArray()
             .Select(static group => $"{group!["name"]}")
-            .Except(manifest.Groups.Select(static group => group.Name));
+            .Except(included);
         foreach (var group in omitted)
         {
             await parsed.Error().WriteLineAsync(
@@ -215,15 +242,18 @@ internal sealed class ArchiveCommands(ServerOptions options)
     private async Task<int> PrintAsync(
         ParseResult parsed, HttpMethod method, string path, Func<JsonObject, IEnumerable<string>> linesOf)
     {
+        var response = await SendAsync(parsed, method, path);
+        await PrintAsync(parsed, response, linesOf(response));
+        return ExitCode.Success;
+    }
+
+    private Task PrintAsync(ParseResult parsed, JsonObject response, IEnumerable<string> lines) => parsed.Output()
+        .WriteLineAsync(parsed.GetValue(options.AsJson) ? response.ToString() : string.Join(Environment.NewLine, lines));
+
+    private async Task<JsonObject> SendAsync(ParseResult parsed, HttpMethod method, string path)
+    {
         using var servers = new FailoverHttpClient(options.UrlsOf(parsed), ListTimeout);
         var response = await servers.SendJsonAsync(method, path, CancellationToken.None);
-        if (response["error"] is { } error)
-        {
-            throw new HttpRequestException(error.ToString());
-        }
-
-        await parsed.Output().WriteLineAsync(
-            parsed.GetValue(options.AsJson) ? response.ToString() : string.Join(Environment.NewLine, linesOf(response)));
-        return ExitCode.Success;
+        return response["error"] is { } error ? throw new HttpRequestException(error.ToString()) : response;
     }
 }

@@ -11,6 +11,9 @@ namespace Raft.Commands;
 /// <summary>The commands below <c>backup</c>, and <c>replica erase</c>.</summary>
 internal static class BackupCommands
 {
+    public const string WouldReplace = "would replace these groups, and their current state would be lost";
+    public const string StaleWarning = "stale: it may lack acknowledged writes";
+
     private const int MaxBackupAttempts = 4;
     private const int ReadBufferBytes = 1024 * 1024;
 
@@ -74,7 +77,7 @@ internal static class BackupCommands
     /// <param name="stored">The backup as it is stored, in a seekable stream.</param>
     /// <param name="codec">Decodes the backup.</param>
     /// <param name="restoring">What to restore.</param>
-    public static async Task<int> RestoreAsync(
+    private static async Task<int> RestoreAsync(
         ServerOptions options, ParseResult parsed, string name, Stream stored, ObjectCodec codec, RestoreOptions restoring)
     {
         var isDryRun = restoring.IsDryRun;
@@ -86,18 +89,7 @@ internal static class BackupCommands
             parsed,
             isDryRun ? "checking" : "restoring",
             report => SendAsync(new Uri(url, query), manifest, stored, codec, isDryRun, report));
-        var preview = manifest.Groups.All(static group => group.IsForWaitingGroup)
-            ? "would be restored into these new groups. If its cluster still runs, stop here, and rehearse on a copy of the store"
-            : "would replace these groups, and their current state would be lost";
-        var heading = isDryRun
-            ? $"{name} {preview}"
-            : $"{name}: restored";
-        await PrintAsync(options, parsed, result, heading);
-        foreach (var advice in AdviceOnEntities(result))
-        {
-            await (parsed.GetValue(options.AsJson) ? parsed.Error() : parsed.Output()).WriteLineAsync(advice);
-        }
-
+        await PrintRestoredAsync(options, parsed, result, isDryRun ? $"{name} {WouldReplace}" : $"{name}: restored");
         if (!isDryRun)
         {
             return ExitCode.Success;
@@ -106,6 +98,46 @@ internal static class BackupCommands
         await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
         return ExitCode.Failure;
     }
+
+    /// <summary>Lets a server restore from its log archive, and returns what it has restored.</summary>
+    /// <param name="options">The options that name the servers.</param>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="request">The path and the query of the POST request.</param>
+    public static async Task<BackupManifest> RestoreFromArchiveAsync(ServerOptions options, ParseResult parsed, string request)
+    {
+        using var servers = new FailoverHttpClient(options.UrlsOf(parsed), IdleTimeout);
+        var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), request);
+        return await ProgressBar.RunAsync(parsed, "connecting", async report =>
+        {
+            try
+            {
+                return await FollowRestoreAsync(url, report);
+            }
+            catch (Exception failure) when (failure is IOException or InvalidDataException or OperationCanceledException
+                or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError })
+            {
+                throw MayBeIncomplete(url, failure);
+            }
+        });
+    }
+
+    /// <summary>Prints the result of a restore or a dry run, and what the operator must do next.</summary>
+    public static async Task PrintRestoredAsync(ServerOptions options, ParseResult parsed, BackupManifest result, string heading)
+    {
+        await PrintAsync(options, parsed, result, heading);
+        foreach (var advice in AdviceOnEntities(result))
+        {
+            await (parsed.GetValue(options.AsJson) ? parsed.Error() : parsed.Output()).WriteLineAsync(advice);
+        }
+    }
+
+    public static string[] AdviceOnPause(string group) =>
+    [
+        $"The restore pauses the timers and the outbox of {group}, because the original may still be running. If this "
+            + "replaces the original, resume them afterwards:",
+        $"  raftctl timer resume --group {group}",
+        $"  raftctl outbox resume --group {group}",
+    ];
 
     /// <summary>Prints a backup's contents below a heading, or as JSON.</summary>
     public static async Task<int> PrintAsync(ServerOptions options, ParseResult parsed, BackupManifest manifest, string heading)
@@ -154,13 +186,7 @@ internal static class BackupCommands
             : $"backup {manifest.Id}, with every write acknowledged before {manifest.StartedAt:u}",
         .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Part.Bytes} bytes, at entry {group.Part.Index}"
             + string.Concat(WarningsOf(group).Select(static warning => $"; {warning}"))),
-        .. manifest.Groups.Where(static group => group.IsPausedAsCopy).SelectMany(static group => (string[])
-        [
-            $"The restore pauses the timers and the outbox of {group.Name}, because the original may still be running. If this "
-                + "replaces the original, resume them afterwards:",
-            $"  raftctl timer resume --group {group.Name}",
-            $"  raftctl outbox resume --group {group.Name}",
-        ]),
+        .. manifest.Groups.Where(static group => group.IsPausedAsCopy).SelectMany(static group => AdviceOnPause(group.Name)),
     ]);
 
     private static IEnumerable<string> AdviceOnEntities(BackupManifest manifest) => manifest.Groups
@@ -203,7 +229,7 @@ internal static class BackupCommands
 
         if (group.Part.IsStale)
         {
-            yield return "stale: it may lack acknowledged writes";
+            yield return StaleWarning;
         }
     }
 
@@ -276,7 +302,7 @@ internal static class BackupCommands
             if (reader.Kind == RecordKind.Progress)
             {
                 var progress = ArchiveFormat.Read<BackupProgress>(reader.Payload);
-                report(new(reader.Bytes, progress.Fraction, $"writing a backup ({progress.Activity})"));
+                report(new(reader.Bytes, progress.Fraction, $"writing a backup ({progress.Activity})", progress.IsStep));
             }
 
             isWriting = true;
@@ -307,10 +333,7 @@ internal static class BackupCommands
         }
         catch (Exception failure) when (!isDryRun && failure is (HttpRequestException or OperationCanceledException))
         {
-            throw new HttpRequestException(
-                $"{url}: {failure.GetBaseException().Message.TrimEnd('.')}. The restore may be incomplete: keep clients away, "
-                    + "and run it again",
-                failure);
+            throw MayBeIncomplete(url, failure);
         }
 
         using (response)
@@ -319,6 +342,37 @@ internal static class BackupCommands
             return ArchiveFormat.Read<BackupManifest>(await response.Content.ReadAsByteArrayAsync(idle.Token));
         }
     }
+
+    private static async Task<BackupManifest> FollowRestoreAsync(Uri url, Action<ProgressReport> report)
+    {
+        using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
+        using var idle = new CancellationTokenSource(IdleTimeout);
+        using var request = new HttpRequestMessage(HttpMethod.Post, url);
+        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, idle.Token);
+        await RequireSuccessAsync(response, idle.Token);
+        var records = new ArchiveReader(await response.Content.ReadAsStreamAsync(idle.Token));
+        BackupProgress? previous = null;
+        while (await records.ReadAsync(idle.Token) == RecordKind.Progress)
+        {
+            idle.CancelAfter(IdleTimeout);
+            var progress = ArchiveFormat.Read<BackupProgress>(records.Payload);
+
+            // A repeated report only keeps the connection open, and the operator should see that the restore waits.
+            if (progress != previous)
+            {
+                report(new(progress.Bytes, progress.Fraction, progress.Activity, progress.IsStep));
+            }
+
+            previous = progress;
+        }
+
+        return ArchiveFormat.ReadManifest(records.Payload);
+    }
+
+    private static HttpRequestException MayBeIncomplete(Uri url, Exception failure) => new(
+        $"{url}: {failure.GetBaseException().Message.TrimEnd('.')}. The restore may be incomplete: keep clients away, and run "
+            + "it again",
+        failure);
 
     private static async Task RequireSuccessAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {

@@ -84,7 +84,7 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
     }
 
     /// <summary>Creates a private file without a name, so that even a killed process leaves nothing behind.</summary>
-    public static async Task<FileStream> CreateTemporaryAsync()
+    private static async Task<FileStream> CreateTemporaryAsync()
     {
         var path = Path.Combine(Path.GetTempPath(), $"raftctl-{Path.GetRandomFileName()}{ArchiveFormat.Extension}");
         await PrivateFiles.CreateStandalone(path).DisposeAsync();

@@ -8,7 +8,8 @@ namespace Raft.Commands;
 /// <param name="Bytes">The number of bytes transferred so far.</param>
 /// <param name="Fraction">The completed share, from 0 to 1; 0 if unknown.</param>
 /// <param name="Activity">A new description; null to keep the current one.</param>
-internal readonly record struct ProgressReport(long Bytes, double Fraction, string? Activity = null);
+/// <param name="IsStep">Whether the bytes and the share start again with the next activity.</param>
+internal readonly record struct ProgressReport(long Bytes, double Fraction, string? Activity = null, bool IsStep = false);
 
 /// <summary>Shows a command's progress, rate and time left: as a bar on a terminal, and otherwise as lines on stderr.</summary>
 /// <remarks>A timer drives the output, so that a command that waits does not fall silent.</remarks>
@@ -68,6 +69,11 @@ internal sealed class ProgressBar(string activity, TimeProvider time)
             if (pause < StallThreshold)
             {
                 _transferTime += pause;
+            }
+
+            if (_latest.IsStep && report.Activity != _latest.Activity)
+            {
+                _transferTime = TimeSpan.Zero;
             }
 
             _advancedAt = time.GetTimestamp();

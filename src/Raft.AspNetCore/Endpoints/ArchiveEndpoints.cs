@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http.Features;
+using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 using Raft.Backups.Archiving;
@@ -16,12 +17,16 @@ internal static class ArchiveEndpoints
     private const int DefaultLimit = 100;
     private const long DefaultWithinSeconds = 60;
 
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(500);
+
     public static void Map(IEndpointRouteBuilder routes, Func<ArchiveClient> resolve)
     {
         var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
         operated.MapGet("/archive", context => RunAsync(context, ListPeriodsAsync));
         operated.MapGet("/archive/log", context => RunAsync(context, ListCommandsAsync));
         operated.MapPost("/archive/export", context => RunAsync(context, ExportAsync));
+        operated.MapPost("/archive/preview", context => RunAsync(context, PreviewAsync));
+        operated.MapPost("/archive/restore", context => RunAsync(context, RestoreAsync));
         operated.MapPost("/archive/start-empty", context => RunAsync(context, StartEmptyAsync));
         operated.MapPost("/archive/close", context => RunAsync(context, CloseAsync));
         operated.MapPost("/archive/base", context => RunAsync(context, WriteBasesAsync));
@@ -104,14 +109,57 @@ internal static class ArchiveEndpoints
 
     private static Task ExportAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
-        target.AllowOnly("groups", "time", "index", "timeline", "restore");
+        target.AllowOnly("groups", "time", "index", "timeline");
         context.Response.ContentType = "application/octet-stream";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
 
         // As in a backup, a later failure is the last record, and also cuts the response short.
         var options = new BackupOptions { Groups = GroupsOf(target) };
-        var moment = MomentOf(target) with { IsForRestore = TextOf(target, "restore") == "true" };
-        return archive.ExportAsync(new ArchiveWriter(context.Response.Body), moment, options, context.RequestAborted);
+        return archive.ExportAsync(new ArchiveWriter(context.Response.Body), MomentOf(target), options, context.RequestAborted);
+    }
+
+    private static async Task PreviewAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups", "time", "index", "timeline");
+        var groups = await archive.PreviewAsync(MomentOf(target), GroupsOf(target), context.RequestAborted);
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Groups = groups });
+    }
+
+    /// <summary>
+    /// Responds with a backup's records, but without blocks: the progress, which also keeps the connection open, and then the
+    /// manifest of what was restored, or the failure.
+    /// </summary>
+    private static async Task RestoreAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
+    {
+        target.AllowOnly("groups", "time", "index", "timeline");
+        var moment = MomentOf(target);
+        context.Response.ContentType = "application/octet-stream";
+        context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+        var records = new ArchiveWriter(context.Response.Body);
+        var progress = new LatestProgress();
+        var options = new BackupOptions { Groups = GroupsOf(target), Progress = progress };
+        var aborted = context.RequestAborted;
+        var restoring = Task.Run(() => archive.RestoreAsync(moment, options, aborted), CancellationToken.None);
+        try
+        {
+            while (await Task.WhenAny(restoring, Task.Delay(ReportInterval, CancellationToken.None)) != restoring)
+            {
+                await records.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(progress.Value), aborted);
+            }
+
+            await records.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(await restoring), aborted);
+        }
+        catch (BackupException failure) when (context.Response.HasStarted)
+        {
+            // It also propagates and cuts the response short, or a client such as curl would report success.
+            await records.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), aborted);
+            throw;
+        }
+        finally
+        {
+            // A client that has left has cancelled the restore, which still discards its uploads.
+            await ((Task)restoring).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private static async Task StartEmptyAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
@@ -163,4 +211,13 @@ internal static class ArchiveEndpoints
 
     private static RequestRefusedException Refused(string parameter, string expected) =>
         new(StatusCodes.Status400BadRequest, $"the parameter '{parameter}' must be {expected}");
+
+    private sealed class LatestProgress : IProgress<BackupProgress>
+    {
+        private volatile BackupProgress _value = new("listing the archive", 0, 0) { IsStep = true };
+
+        public BackupProgress Value => _value;
+
+        public void Report(BackupProgress value) => _value = value;
+    }
 }

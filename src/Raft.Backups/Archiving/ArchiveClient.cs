@@ -191,8 +191,61 @@ public sealed class ArchiveClient
     internal async Task<BackupManifest> ExportAsync(
         ArchiveWriter backup, ArchiveTarget target, BackupOptions options, CancellationToken cancellationToken)
     {
+        var (readers, waiting) = await SelectAsync(target, options.Groups, cancellationToken).ConfigureAwait(false);
+        var export = new ArchiveExport(backup, target, options.Progress, readers[0].Group.Time, cancellationToken)
+        {
+            Waiting = waiting,
+        };
+        return await ReplayAsync(() => export.RunAsync(readers)).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Replays the archive into a temporary backup, and restores that. Each replay is discarded before the upload begins, so this
+    /// process never holds the replayed state and the uploaded one together.
+    /// </summary>
+    /// <exception cref="BackupException">As for an export or a restore.</exception>
+    internal async Task<BackupManifest> RestoreAsync(
+        ArchiveTarget target, BackupOptions options, CancellationToken cancellationToken)
+    {
+        using var replayed = Select(options.Groups)[0].CreateScratchFile();
+        BackupManifest manifest;
+        try
+        {
+            // The file is encrypted if the archive is.
+            manifest = await ExportAsync(replayed, target with { IsForRestore = true }, options, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new BackupException(
+                $"failed to store the replayed state: {failure.Message.TrimEnd('.')}. Nothing was changed", cause: failure);
+        }
+
+        // This process has just written the manifest, and the restore verifies every record before it changes anything.
+        using var decoded = Codec.Decode(replayed.OpenRead());
+        var restoring = new RestoreOptions { Progress = options.Progress, RetryTimeout = options.RetryTimeout };
+        return await new BackupClient(_groups).RestoreAsync(manifest, decoded, restoring, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Returns what <see cref="RestoreAsync"/> would restore, without a replay.</summary>
+    /// <exception cref="BackupException">The restore would refuse the target, or the store has failed.</exception>
+    internal async Task<RestorePreview[]> PreviewAsync(
+        ArchiveTarget target, IReadOnlyList<string> groups, CancellationToken cancellationToken)
+    {
+        var (readers, waiting) =
+            await SelectAsync(target with { IsForRestore = true }, groups, cancellationToken).ConfigureAwait(false);
+        return await Task.WhenAll(readers.Select(reader =>
+            reader.TranslateAsync(() => reader.PreviewAsync(target, waiting.Contains(reader), cancellationToken))))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the groups to replay, and for a restore those of them that wait for it.</summary>
+    private async Task<(ImmutableArray<ArchivedGroupReader> Readers, ImmutableArray<ArchivedGroupReader> Waiting)> SelectAsync(
+        ArchiveTarget target, IReadOnlyList<string> groups, CancellationToken cancellationToken)
+    {
         Require(target.Time is null || target.Index is null, "a target has a time or an index, but not both");
-        var readers = Select(options.Groups);
+        var readers = Select(groups);
         if (target.Index is not null || target.Timeline is not null)
         {
             RequireOne(readers, "an index and a timeline belong to one group");
@@ -202,14 +255,10 @@ public sealed class ArchiveClient
         if (target.IsForRestore)
         {
             waiting = await FindWaitingAsync(readers, cancellationToken).ConfigureAwait(false);
-            readers = SelectForRestore(readers, waiting, target, areNamed: options.Groups.Count > 0);
+            readers = SelectForRestore(readers, waiting, target, areNamed: groups.Count > 0);
         }
 
-        var export = new ArchiveExport(backup, target, options.Progress, readers[0].Group.Time, cancellationToken)
-        {
-            Waiting = waiting,
-        };
-        return await ReplayAsync(() => export.RunAsync(readers)).ConfigureAwait(false);
+        return (readers, waiting);
     }
 
     private static Task<RaftStatus> WakeAsync(ArchivedGroup group, WakeArchiver request, CancellationToken cancellationToken) =>

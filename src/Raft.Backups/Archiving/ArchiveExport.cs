@@ -11,7 +11,7 @@ internal sealed class ArchiveExport(
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
-    private volatile BackupProgress _progress = new("listing the archive", 0, 0);
+    private volatile BackupProgress _progress = new("listing the archive", 0, 0) { IsStep = true };
 
     /// <summary>The groups for which <see cref="BackupGroup.IsForWaitingGroup"/> holds.</summary>
     public ImmutableArray<ArchivedGroupReader> Waiting { get; init; } = [];
@@ -28,8 +28,8 @@ internal sealed class ArchiveExport(
             var groups = new List<BackupGroup>();
             foreach (var (reader, point) in readers.Zip(points))
             {
-                var share = (Done: groups.Count, Total: readers.Count);
-                groups.Add(await reader.TranslateAsync(() => ExportAsync(reader, point, share)).ConfigureAwait(false));
+                var number = groups.Count + 1;
+                groups.Add(await reader.TranslateAsync(() => ExportAsync(reader, point, number)).ConfigureAwait(false));
             }
 
             var times = groups.ConvertAll(group => target.Time ?? group.Part.Time!.Value);
@@ -39,24 +39,25 @@ internal sealed class ArchiveExport(
         }
         catch (BackupException failure) when (backup.Bytes > 0)
         {
-            await backup.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), cancellationToken)
-                .ConfigureAwait(false);
+            // If the backup's own stream has failed, this write fails too, and must not hide the cause.
+            await backup.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), cancellationToken).AsTask()
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
     }
 
-    private async Task<BackupGroup> ExportAsync(ArchivedGroupReader reader, RestorePoint point, (int Done, int Total) share)
+    private async Task<BackupGroup> ExportAsync(ArchivedGroupReader reader, RestorePoint point, int number)
     {
         try
         {
             var exported = reader.Group.HasLog
-                ? await ReplayAsync(reader, point, share).ConfigureAwait(false)
-                : await CopyBaseAsync(point, share.Done + 1).ConfigureAwait(false);
+                ? await ReplayAsync(reader, point, number).ConfigureAwait(false)
+                : await CopyBaseAsync(point, number).ConfigureAwait(false);
             return exported with
             {
                 IsForWaitingGroup = Waiting.Contains(reader),
                 Timeline = point.Timeline.Folder.Timeline.Name,
-                OtherTimelines = point.Timeline.Others.Count == 0 ? null : string.Join("; ", point.Timeline.Others),
+                OtherTimelines = point.Timeline.OtherTimelines,
             };
         }
         catch (Exception failure) when (failure is InvalidDataException or ReplayException or MalformedMessageException)
@@ -78,15 +79,16 @@ internal sealed class ArchiveExport(
             header.IsInState ? backup.WriteAsync(RecordKind.Block, block, cancellationToken).AsTask() : Task.CompletedTask;
     }
 
-    private async Task<BackupGroup> ReplayAsync(ArchivedGroupReader reader, RestorePoint point, (int Done, int Total) share)
+    private async Task<BackupGroup> ReplayAsync(ArchivedGroupReader reader, RestorePoint point, int number)
     {
         var group = reader.Group;
-        Report("loading a base", 0);
-        var loaded = await ReportWhileAsync(reader.LoadAsync(point, point.Index, null, cancellationToken)).ConfigureAwait(false);
-        var (replay, source, log, plan) = loaded;
-        await using var disposal = replay.ConfigureAwait(false);
+        ReportReading(0);
+        var loaded = await ReportWhileAsync(reader.LoadAsync(point, point.Index, null, ReportReading, cancellationToken))
+            .ConfigureAwait(false);
+        await using var disposal = loaded.ConfigureAwait(false);
+        var (replay, source, log, _, plan) = loaded;
         await ReportWhileAsync(ApplyAsync()).ConfigureAwait(false);
-        var (view, part) = await replay.RunAsync(replica => TakeView(replica, share.Done + 1)).ConfigureAwait(false);
+        var (view, part) = await replay.RunAsync(replica => TakeView(replica, number)).ConfigureAwait(false);
         using (view)
         {
             await backup.WriteAsync(RecordKind.Part, default, cancellationToken).ConfigureAwait(false);
@@ -95,18 +97,16 @@ internal sealed class ArchiveExport(
 
         return source with { Part = part with { Time = plan.Last.Time }, Unconfirmed = plan.Dispute ?? source.Unconfirmed };
 
-        void Report(string activity, double fraction) =>
-            _progress = new BackupProgress($"{group.Name}: {activity}", backup.Bytes, (share.Done + fraction) / share.Total);
+        void Report(string activity, double fraction, long bytes = 0) =>
+            _progress = new BackupProgress($"{group.Name}: {activity}", bytes, fraction) { IsStep = true };
+
+        void ReportReading(double fraction) => Report("reading the base and the log", fraction);
 
         async Task<bool> ApplyAsync()
         {
-            long? first = null;
-            await foreach (var segment in log.ReadAsync(cancellationToken).ConfigureAwait(false))
+            await foreach (var segment in loaded.ReadLogAsync(cancellationToken).ConfigureAwait(false))
             {
-                var index = segment.Entries[0].Index;
-                first ??= index;
-                var fraction = (double)(index - first.Value) / (plan.Last.Index + 1 - first.Value);
-                Report($"replaying entry {index} of {plan.Last.Index}", fraction);
+                Report("replaying the log", log.ShareUpTo(segment.Entries[0].Index - 1));
                 await replay.ApplyAsync(segment.Entries, plan, []).ConfigureAwait(false);
             }
 
@@ -122,6 +122,10 @@ internal sealed class ArchiveExport(
                 var digest = part.Digest.Add(blocks.Current.Span);
                 part = part with { Bytes = digest.Bytes, Checksum = digest.Checksum };
                 await backup.WriteAsync(RecordKind.Block, blocks.Current, cancellationToken).ConfigureAwait(false);
+
+                // The state is probably about as large as it was in the base.
+                Report("storing the state", Math.Min(0.99, (double)part.Bytes / Math.Max(1, source.Part.Bytes)), part.Bytes);
+                progress?.Report(_progress);
             }
         }
     }
@@ -171,7 +175,7 @@ internal sealed class ArchiveExport(
             await ((Task)work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (work.IsCompletedSuccessfully && await work.ConfigureAwait(false) is LoadedReplay abandoned)
             {
-                await abandoned.Replay.DisposeAsync().ConfigureAwait(false);
+                await abandoned.DisposeAsync().ConfigureAwait(false);
             }
 
             throw;

@@ -28,6 +28,29 @@ public sealed record ArchiveTarget
     internal bool IsForRestore { get; init; }
 }
 
+/// <summary>The entry to which a restore from the archive would take a group.</summary>
+/// <param name="Name">The group's name.</param>
+/// <param name="Index">The entry's index.</param>
+/// <param name="Time">The entry's time.</param>
+/// <param name="Timeline">The timeline that has it.</param>
+internal sealed record RestorePreview(string Name, long Index, DateTimeOffset Time, string Timeline)
+{
+    /// <inheritdoc cref="BackupGroup.OtherTimelines"/>
+    public string? OtherTimelines { get; init; }
+
+    /// <summary>Whether the group waits for a restore, and so has no state to lose.</summary>
+    public bool IsWaiting { get; init; }
+
+    /// <inheritdoc cref="BackupGroup.IsForeign"/>
+    public bool IsForeign { get; init; }
+
+    /// <inheritdoc cref="BackupGroup.IsPausedAsCopy"/>
+    public bool IsPausedAsCopy { get; init; }
+
+    /// <summary>Whether the group has only bases, so that the writes after the entry are lost.</summary>
+    public bool IsStale { get; init; }
+}
+
 /// <summary>A range of a group's log in which the archive can restore every index and every time.</summary>
 /// <param name="Group">The group's name.</param>
 /// <param name="Timeline">The history that it belongs to. A new cluster and a forced recovery each begin one.</param>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Serialization;
@@ -16,11 +17,23 @@ namespace Raft.Backups.Archiving;
 /// <param name="CreateMachine">Creates an empty state machine, which publishes its changes to the given feed.</param>
 /// <param name="Settings">The settings of the group's servers.</param>
 /// <param name="Directory">The directory for a state on disk, which the replay creates and deletes; null in a simulation.</param>
-internal sealed record ReplayEnvironment(Func<ChangeFeed, IStateMachine> CreateMachine, RaftSettings Settings, string? Directory);
+internal sealed record ReplayEnvironment(Func<ChangeFeed, IStateMachine> CreateMachine, RaftSettings Settings, string? Directory)
+{
+    public const string Remedy = "or replay in a process that is only a client (docs/operations/backup.md)";
+
+    /// <summary>Returns why the replay must write no more to its disk, which a server may need too; null if it may.</summary>
+    public string? FindDiskShortage() =>
+        Path.GetDirectoryName(Directory) is { } parent && Disks.Measure(parent) is var (free, total)
+        && free < Math.Min(2 * Settings.Admission.DiskReserve, total / 2)
+            ? $"the disk of {parent} has only {free} bytes left; enlarge it, {Remedy}"
+            : null;
+}
 
 /// <summary>Rebuilds a group's state from its archive in a <see cref="ScratchReplica"/>, which its disposal discards.</summary>
 internal sealed class ArchiveReplay : IAsyncDisposable
 {
+    private const int BatchBytes = 512 * 1024;
+
     private readonly ArchivedGroup _group;
     private readonly ReplayEnvironment _environment;
     private readonly CancellationToken _cancellationToken;
@@ -57,16 +70,39 @@ internal sealed class ArchiveReplay : IAsyncDisposable
     /// <param name="folder">Its timeline.</param>
     /// <param name="stored">The base.</param>
     /// <param name="onStateBlock">Also receives the state machine's own blocks; null if nobody does.</param>
-    public async Task<BackupGroup> LoadAsync(TimelineFolder folder, StoredBase stored, Action<ReadOnlyMemory<byte>>? onStateBlock)
+    /// <param name="onRead">Receives the number of stored bytes that have been read.</param>
+    public async Task<BackupGroup> LoadAsync(
+        TimelineFolder folder, StoredBase stored, Action<ReadOnlyMemory<byte>>? onStateBlock, Action<long> onRead)
     {
         var name = await RunAsync(static replica =>
         {
             replica.Open();
             return replica.State.StateMachineName;
         }).ConfigureAwait(false);
-        var loaded = await folder.ReadAsync(stored, LoadBlockAsync, _cancellationToken).ConfigureAwait(false);
-        await RunAsync(static replica => replica.CompleteLoad()).ConfigureAwait(false);
-        return loaded;
+
+        // The replica loads one batch of blocks while the next one is downloaded.
+        var filling = new BlockBatch();
+        var loading = new BlockBatch();
+        var load = Task.CompletedTask;
+        try
+        {
+            var loaded = await folder.ReadAsync(stored, LoadBlockAsync, onRead, _cancellationToken).ConfigureAwait(false);
+            await StartBatchAsync().ConfigureAwait(false);
+            await load.ConfigureAwait(false);
+            await RunAsync(static replica => replica.CompleteLoad()).ConfigureAwait(false);
+            return loaded;
+        }
+        finally
+        {
+            await load.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task StartBatchAsync()
+        {
+            await load.ConfigureAwait(false);
+            (filling, loading) = (loading, filling);
+            load = RunAsync(loading.MoveTo);
+        }
 
         async Task LoadBlockAsync(BaseHeader header, ReadOnlyMemory<byte> block)
         {
@@ -77,7 +113,12 @@ internal sealed class ArchiveReplay : IAsyncDisposable
                     + $"only renamed, start the group with raft.state-machine.name = {header.StateMachine}");
             }
 
-            await RunAsync(replica => replica.Load(block)).ConfigureAwait(false);
+            filling.Add(block.Span);
+            if (filling.IsFull)
+            {
+                await StartBatchAsync().ConfigureAwait(false);
+            }
+
             if (header.IsInState)
             {
                 onStateBlock?.Invoke(block);
@@ -125,17 +166,16 @@ internal sealed class ArchiveReplay : IAsyncDisposable
     /// <summary>The process may also run the group's server, which the replay must not starve.</summary>
     private void RequireRoom()
     {
-        const string Remedy = "or replay in a process that is only a client (docs/operations/backup.md)";
         if (_resources.FindHeapShortage(0) is not null)
         {
-            throw new ReplayException($"the replayed state does not fit into this process's memory; raise its limit, {Remedy}");
+            throw new ReplayException(
+                $"the replayed state does not fit into this process's memory; raise its limit, {ReplayEnvironment.Remedy}");
         }
 
         if (_environment.Directory is { } directory && Directory.EnumerateFileSystemEntries(directory).Any()
-            && Disks.Measure(directory) is var (free, total)
-            && free < Math.Min(2 * _environment.Settings.Admission.DiskReserve, total / 2))
+            && _environment.FindDiskShortage() is { } shortage)
         {
-            throw new ReplayException($"the disk of {directory} has only {free} bytes left; enlarge it, {Remedy}");
+            throw new ReplayException(shortage);
         }
     }
 
@@ -174,5 +214,27 @@ internal sealed class ArchiveReplay : IAsyncDisposable
 
         string CreateStateDirectory() =>
             _environment.Directory is { } parent ? PrivateFiles.CreateDirectory(Path.Combine(parent, "state")) : "simulated";
+    }
+
+    /// <summary>Copies of consecutive blocks of an image.</summary>
+    private sealed class BlockBatch
+    {
+        private readonly ArrayBufferWriter<byte> _bytes = new();
+        private readonly List<Range> _blocks = [];
+
+        public bool IsFull => _bytes.WrittenCount >= BatchBytes;
+
+        public void Add(ReadOnlySpan<byte> block)
+        {
+            _blocks.Add(_bytes.WrittenCount..(_bytes.WrittenCount + block.Length));
+            _bytes.Write(block);
+        }
+
+        public void MoveTo(ScratchReplica replica)
+        {
+            _blocks.ForEach(block => replica.Load(_bytes.WrittenMemory[block]));
+            _blocks.Clear();
+            _bytes.ResetWrittenCount();
+        }
     }
 }

@@ -4,7 +4,18 @@ using Raft.Actors.StateMachine.Replaying;
 namespace Raft.Backups.Archiving;
 
 /// <summary>A replay that has loaded its base, and the log that it has yet to apply.</summary>
-internal sealed record LoadedReplay(ArchiveReplay Replay, BackupGroup Base, ArchivedLog Log, ReplayPlan Plan);
+internal sealed record LoadedReplay(
+    ArchiveReplay Replay, BackupGroup Base, ArchivedLog Log, SegmentCopies Copies, ReplayPlan Plan) : IAsyncDisposable
+{
+    public IAsyncEnumerable<ArchiveSegment> ReadLogAsync(CancellationToken cancellationToken) =>
+        Log.ReadAgainAsync(Copies, cancellationToken);
+
+    public ValueTask DisposeAsync()
+    {
+        Copies.Dispose();
+        return Replay.DisposeAsync();
+    }
+}
 
 /// <summary>Finds a target in one group's archive, and starts its replay.</summary>
 /// <param name="group">The group.</param>
@@ -16,6 +27,8 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     public ArchivedGroup Group => group;
+
+    public ScratchFile CreateScratchFile() => new(environment());
 
     /// <summary>Runs a step, and turns its failure into a <see cref="BackupException"/> that names the group.</summary>
     public async Task<T> TranslateAsync<T>(Func<Task<T>> step)
@@ -139,32 +152,38 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     /// <param name="point">The target.</param>
     /// <param name="start">The base must not be beyond this index, unless it is the period's first.</param>
     /// <param name="onStateBlock">Also receives the blocks of the base's state machine; null if nobody does.</param>
+    /// <param name="onProgress">Receives the share that is done, from several threads.</param>
     /// <param name="cancellationToken">Cancels the replay.</param>
     public async Task<LoadedReplay> LoadAsync(
-        RestorePoint point, long start, Action<ReadOnlyMemory<byte>>? onStateBlock, CancellationToken cancellationToken)
+        RestorePoint point, long start, Action<ReadOnlyMemory<byte>>? onStateBlock, Action<double> onProgress,
+        CancellationToken cancellationToken)
     {
         var bases = point.Period.Bases.Where((one, position) => position == 0 || one.Last.Index <= start).Reverse();
         InvalidDataException? firstFailure = null;
         foreach (var stored in bases)
         {
             var log = point.Timeline.ReadLog(stored.Last, point.Index);
-            var plan = await log.PlanAsync(stored, cancellationToken).ConfigureAwait(false);
             var replay = new ArchiveReplay(group, environment(), cancellationToken);
+            var copies = new SegmentCopies(CreateScratchFile());
+            var progress = new LoadProgress(stored.Bytes, hasLog: stored.Last.Index < point.Index, onProgress);
+            var loading = replay.LoadAsync(point.Timeline.Folder, stored, onStateBlock, progress.OnBaseRead);
+            var planning = log.PlanAsync(stored, copies, progress.OnLogRead, cancellationToken);
+            await Task.WhenAll(loading, planning as Task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             LoadedReplay? loaded = null;
             try
             {
+                var plan = await planning.ConfigureAwait(false);
                 if (plan.MayIncludeSkipped(stored.Last.Index))
                 {
                     throw new InvalidDataException($"the base at {stored.Moment} may include a command that was skipped");
                 }
 
-                var header = await replay.LoadAsync(point.Timeline.Folder, stored, onStateBlock).ConfigureAwait(false);
-                loaded = new LoadedReplay(replay, header, log, plan);
+                loaded = new LoadedReplay(replay, await loading.ConfigureAwait(false), log, copies, plan);
                 return loaded;
             }
-            catch (InvalidDataException unusable)
+            catch (InvalidDataException unusable) when (planning.IsCompletedSuccessfully)
             {
-                // An older base leads to the same state, with a longer replay.
+                // An older base leads to the same state, with a longer replay. It would not help with a damaged log.
                 firstFailure ??= unusable;
                 await RequestRepairAsync(point.Timeline, stored, cancellationToken).ConfigureAwait(false);
             }
@@ -172,12 +191,31 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
             {
                 if (loaded is null)
                 {
+                    copies.Dispose();
                     await replay.DisposeAsync().ConfigureAwait(false);
                 }
             }
         }
 
         throw firstFailure!;
+    }
+
+    /// <summary>Describes what a restore of a target would do. It replays nothing, so it does not notice damage.</summary>
+    public async Task<RestorePreview> PreviewAsync(ArchiveTarget target, bool isWaiting, CancellationToken cancellationToken)
+    {
+        var point = await SelectAsync(target, cancellationToken).ConfigureAwait(false);
+        var moment = await point.Timeline.FindMomentAsync(point, cancellationToken).ConfigureAwait(false);
+        var configuration = await group.Backup.GetConfigurationAsync(cancellationToken).ConfigureAwait(false);
+        var timeline = point.Timeline.Folder.Timeline;
+        var isForeign = timeline.Group != configuration.Identity;
+        return new RestorePreview(group.Name, moment.Index, moment.Time, timeline.Name)
+        {
+            OtherTimelines = point.Timeline.OtherTimelines,
+            IsWaiting = isWaiting,
+            IsForeign = isForeign,
+            IsPausedAsCopy = isForeign && group.Backup.IsTyped(),
+            IsStale = !group.HasLog,
+        };
     }
 
     private static bool IsServing(Configuration configuration) => configuration is { IsEmpty: false, IsAwaitingRestore: false };
@@ -259,6 +297,25 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         catch (RaftRequestException)
         {
             return null;
+        }
+    }
+
+    /// <summary>The base and the log are read at the same time, so the one that is behind decides how long it takes.</summary>
+    private sealed class LoadProgress(long baseBytes, bool hasLog, Action<double> report)
+    {
+        private double _baseShare;
+        private double _logShare = hasLog ? 0 : 1;
+
+        public void OnBaseRead(long bytes)
+        {
+            _baseShare = (double)bytes / Math.Max(1, baseBytes);
+            report(Math.Min(_baseShare, _logShare));
+        }
+
+        public void OnLogRead(double share)
+        {
+            _logShare = share;
+            report(Math.Min(_baseShare, _logShare));
         }
     }
 }

@@ -28,17 +28,30 @@ internal sealed record ReplayPlan(Moment Last, ImmutableArray<SkippedEntry> Skip
 internal sealed class ArchivedLog(
     TimelineFolder folder, IAsyncEnumerable<StoredSegment> segments, LogPosition start, long lastIndex)
 {
-    // Most segments are small, and a store needs tens of milliseconds for each.
-    private const int MaxReadsInFlight = 8;
-    private const long MaxBytesInFlight = 2 * 1024 * 1024;
+    /// <summary>The limits of a replay, for which an operator waits. Most segments are small.</summary>
+    public static readonly ReadAhead ForReplay = new(MaxRequests: 64, MaxBytes: 8 * 1024 * 1024);
+
+    /// <summary>The limits of the downloads. The default leaves the store and its threads to a leader's archiver.</summary>
+    public ReadAhead ReadAhead { get; init; } = new(MaxRequests: 8, MaxBytes: 2 * 1024 * 1024);
 
     /// <summary>Reads and verifies all entries after a base, without applying any.</summary>
+    /// <param name="stored">The base.</param>
+    /// <param name="copies">Receives the segments.</param>
+    /// <param name="onRead">Receives the share of the entries that has been read.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     /// <exception cref="InvalidDataException">A segment is missing, damaged or foreign.</exception>
-    public async Task<ReplayPlan> PlanAsync(StoredBase stored, CancellationToken cancellationToken)
+    public async Task<ReplayPlan> PlanAsync(
+        StoredBase stored, SegmentCopies copies, Action<double> onRead, CancellationToken cancellationToken)
     {
         var plan = new ReplayPlan(stored.Moment, []);
-        await foreach (var segment in ReadAsync(cancellationToken).ConfigureAwait(false))
+        var downloads = DownloadAsync(cancellationToken).Select(downloaded =>
         {
+            copies.Add(downloaded);
+            return downloaded;
+        });
+        await foreach (var segment in ReadAsync(downloads, cancellationToken).ConfigureAwait(false))
+        {
+            onRead(ShareUpTo(segment.Entries[^1].Index));
             plan = plan with { Last = Moment.Of(segment.Entries[^1]), Skips = [.. plan.Skips.Union(segment.Skips)] };
             foreach (var entry in segment.Entries.Where(static entry => entry.Kind == EntryKind.CheckResult))
             {
@@ -51,11 +64,23 @@ internal sealed class ArchivedLog(
 
     /// <summary>Enumerates the entries, each once.</summary>
     /// <exception cref="InvalidDataException">A segment is missing, damaged or foreign.</exception>
-    public async IAsyncEnumerable<ArchiveSegment> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<ArchiveSegment> ReadAsync(CancellationToken cancellationToken) =>
+        ReadAsync(DownloadAsync(cancellationToken), cancellationToken);
+
+    /// <summary>Enumerates the entries after <see cref="PlanAsync"/>, from its copies unless the disk had no room.</summary>
+    public IAsyncEnumerable<ArchiveSegment> ReadAgainAsync(SegmentCopies copies, CancellationToken cancellationToken) =>
+        copies.IsComplete ? ReadAsync(copies.Read().ToAsyncEnumerable(), cancellationToken) : ReadAsync(cancellationToken);
+
+    /// <summary>Returns the share of the range that ends with one of its entries.</summary>
+    public double ShareUpTo(long index) => (double)(index - start.Index) / (lastIndex - start.Index);
+
+    private async IAsyncEnumerable<ArchiveSegment> ReadAsync(
+        IAsyncEnumerable<DownloadedSegment> downloads, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var previous = start;
-        await foreach (var segment in ReadSegmentsAsync(cancellationToken).ConfigureAwait(false))
+        await foreach (var downloaded in downloads.ConfigureAwait(false))
         {
+            var segment = await folder.ReadAsync(downloaded, cancellationToken).ConfigureAwait(false);
             var overlap = (int)(previous.Index + 1 - segment.Entries[0].Index);
             var expected = overlap == 0 ? segment.Previous : LogPosition.Of(segment.Entries[overlap - 1]);
 
@@ -83,32 +108,10 @@ internal sealed class ArchivedLog(
         return agreeing?.Hash is { } hash && index > start.Index ? plan with { Expected = new(index, 0, hash) } : plan;
     }
 
-    private async IAsyncEnumerable<ArchiveSegment> ReadSegmentsAsync([EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var reads = new Queue<(Task<ArchiveSegment> Read, long Bytes)>();
-        try
-        {
-            await foreach (var stored in ListChainAsync(cancellationToken).ConfigureAwait(false))
-            {
-                reads.Enqueue((folder.ReadAsync(stored, cancellationToken), stored.Bytes));
-                while (reads.Count >= MaxReadsInFlight || reads.Sum(static one => one.Bytes) > MaxBytesInFlight)
-                {
-                    yield return await reads.Dequeue().Read.ConfigureAwait(false);
-                }
-            }
-
-            while (reads.TryDequeue(out var next))
-            {
-                yield return await next.Read.ConfigureAwait(false);
-            }
-        }
-        finally
-        {
-            // The first failure has been thrown, and the reads behind it no longer matter.
-            await Task.WhenAll(reads.Select(static Task (one) => one.Read))
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    // Segments are decoded one at a time, because the listing does not show how large that makes them.
+    private IAsyncEnumerable<DownloadedSegment> DownloadAsync(CancellationToken cancellationToken) => ReadAhead.RunAsync(
+        ListChainAsync(cancellationToken), stored => folder.DownloadAsync(stored, cancellationToken),
+        static stored => stored.Bytes);
 
     /// <summary>Lists the segments that lead through the range.</summary>
     private async IAsyncEnumerable<StoredSegment> ListChainAsync([EnumeratorCancellation] CancellationToken cancellationToken)

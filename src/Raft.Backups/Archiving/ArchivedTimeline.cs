@@ -9,6 +9,9 @@ internal sealed record RestorePoint(ArchivedTimeline Timeline, Period Period, lo
 /// <summary>A timeline as one listing has shown it. It turns a target into an index, or refuses it.</summary>
 internal sealed class ArchivedTimeline
 {
+    // The names of a busy hour need four requests, and about a megabyte.
+    private const int HoursAtOnce = 16;
+
     private readonly TimelineContents _contents;
 
     // All that was listed. The periods end before a fork, but this does not.
@@ -30,6 +33,9 @@ internal sealed class ArchivedTimeline
     /// <summary>The other timelines, which errors and previews name.</summary>
     public IReadOnlyList<TimelineEnd> Others { get; set; } = [];
 
+    /// <inheritdoc cref="BackupGroup.OtherTimelines"/>
+    public string? OtherTimelines => Others.Count == 0 ? null : string.Join("; ", Others);
+
     private string Name => Folder.Timeline.Name;
 
     /// <summary>Lists a timeline, and passes its segments to some searches.</summary>
@@ -45,7 +51,7 @@ internal sealed class ArchivedTimeline
         {
             var survey = new TimelineSurvey(contents.Bases.RemoveAll(one => one.Last.Index >= before));
             var start = contents.Bases.FirstOrDefault()?.Last ?? default;
-            var segments = folder.ListSegmentsAsync(contents, start, cancellationToken);
+            var segments = folder.ListAheadAsync(contents, start, HoursAtOnce, cancellationToken);
             await foreach (var segment in segments.Where(one => one.Last.Index < before).ConfigureAwait(false))
             {
                 survey.Add(segment);
@@ -57,7 +63,26 @@ internal sealed class ArchivedTimeline
     }
 
     public ArchivedLog ReadLog(LogPosition start, long lastIndex) =>
-        new(Folder, Folder.ListSegmentsAsync(_contents, start, CancellationToken.None), start, lastIndex);
+        new(Folder, Folder.ListSegmentsAsync(_contents, start, CancellationToken.None), start, lastIndex)
+        {
+            ReadAhead = ArchivedLog.ForReplay,
+        };
+
+    /// <summary>Returns an entry that the timeline can restore, as an operator sees it. It reads at most one segment.</summary>
+    public async Task<Moment> FindMomentAsync(RestorePoint point, CancellationToken cancellationToken)
+    {
+        var stored = point.Period.Bases.Last(candidate => candidate.Last.Index <= point.Index);
+        if (stored.Last.Index == point.Index)
+        {
+            return stored.Moment;
+        }
+
+        var listed = await Folder.ListAheadAsync(_contents, stored.Last, HoursAtOnce, cancellationToken)
+            .FirstOrDefaultAsync(segment => segment.Continues(point.Index - 1), cancellationToken).ConfigureAwait(false)
+            ?? throw new InvalidDataException($"timeline {Name} no longer has entry {point.Index}; it may have expired");
+        var read = await Folder.ReadAsync(listed, cancellationToken).ConfigureAwait(false);
+        return Moment.Of(read.Entries[(int)(point.Index - listed.First.Index)]);
+    }
 
     /// <summary>Returns the last entry. An operator may accept that it cannot be restored, but must know of it.</summary>
     /// <exception cref="InvalidDataException">It cannot be restored.</exception>

@@ -52,14 +52,15 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
     private async Task ListAsync(
         RestorePoint point, long first, Func<LogEntry, bool> isListed, CancellationToken cancellationToken)
     {
-        var (replay, _, log, plan) =
-            await reader.LoadAsync(point, first - 1, _text.ObserveBlock, cancellationToken).ConfigureAwait(false);
-        await using var disposal = replay.ConfigureAwait(false);
+        var loaded = await reader.LoadAsync(point, first - 1, _text.ObserveBlock, static _ => { }, cancellationToken)
+            .ConfigureAwait(false);
+        await using var disposal = loaded.ConfigureAwait(false);
+        var replay = loaded.Replay;
         var machine = await replay.RunAsync(static replica => replica.State.Machine).ConfigureAwait(false);
 
         // An operator who looks for a mistake needs the list even if this build computes another state.
-        plan = plan with { Expected = null };
-        await foreach (var segment in log.ReadAsync(cancellationToken).ConfigureAwait(false))
+        var plan = loaded.Plan with { Expected = null };
+        await foreach (var segment in loaded.ReadLogAsync(cancellationToken).ConfigureAwait(false))
         {
             var listed = segment.Entries.Where(isListed)
                 .ToDictionary(static entry => entry.Index, _ => new Outcome(reader.Group.Client.Actor));

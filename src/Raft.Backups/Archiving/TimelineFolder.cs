@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Raft.Backups.Stores;
 
 namespace Raft.Backups.Archiving;
@@ -39,6 +38,9 @@ internal sealed record TimelineEnd(TimelineFolder Folder, LogPosition Last, Mome
 /// <param name="timeline">The timeline.</param>
 internal sealed class TimelineFolder(IObjectStore store, string group, Timeline timeline)
 {
+    /// <summary>The stored size beyond which a segment is not downloaded in advance. It is twice that of a full one.</summary>
+    public const int MaxDownloadBytes = 16 * 1024 * 1024;
+
     private const string Root = "archive";
 
     public Timeline Timeline => timeline;
@@ -72,17 +74,18 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     }
 
     /// <summary>Lists the segments that may have an entry or a later one, in the order of their first entries.</summary>
-    public async IAsyncEnumerable<StoredSegment> ListSegmentsAsync(
-        TimelineContents contents, LogPosition from, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<StoredSegment> ListSegmentsAsync(
+        TimelineContents contents, LogPosition from, CancellationToken cancellationToken) =>
+        ListAheadAsync(contents, from, hoursAtOnce: 1, cancellationToken);
+
+    /// <summary>Lists the same segments, several folders at a time. A caller that stops early pays for some more.</summary>
+    public IAsyncEnumerable<StoredSegment> ListAheadAsync(
+        TimelineContents contents, LogPosition from, int hoursAtOnce, CancellationToken cancellationToken)
     {
         var firstHour = ArchiveNames.HourOf(from.Timestamp);
-        foreach (var hour in contents.Hours.Where(hour => string.CompareOrdinal(hour, firstHour) >= 0))
-        {
-            foreach (var segment in await ListHourAsync(hour, cancellationToken).ConfigureAwait(false))
-            {
-                yield return segment;
-            }
-        }
+        var hours = contents.Hours.Where(hour => string.CompareOrdinal(hour, firstHour) >= 0).ToAsyncEnumerable();
+        return new ReadAhead(hoursAtOnce).RunAsync(hours, hour => ListHourAsync(hour, cancellationToken), static _ => 0)
+            .SelectMany(static segments => segments);
     }
 
     /// <summary>Finds the last entry; null if the timeline has no objects.</summary>
@@ -127,10 +130,53 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     public Task<ArchiveSegment> ReadAsync(StoredSegment stored, CancellationToken cancellationToken) =>
         ReadAsync(KeyOf(stored), (input, key) => SegmentFormat.ReadAsync(input, key, cancellationToken), cancellationToken);
 
+    /// <summary>Fetches a segment's stored bytes, unless it has more than <see cref="MaxDownloadBytes"/>.</summary>
+    public Task<DownloadedSegment> DownloadAsync(StoredSegment stored, CancellationToken cancellationToken)
+    {
+        var skipped = new DownloadedSegment(stored, ArraySegment<byte>.Empty);
+        return stored.Bytes > MaxDownloadBytes ? Task.FromResult(skipped) : NameFailureAsync(KeyOf(stored), FetchAsync);
+
+        async Task<DownloadedSegment> FetchAsync(string key)
+        {
+            var input = await store.OpenStoredAsync(key, cancellationToken).ConfigureAwait(false);
+            await using var disposal = input.ConfigureAwait(false);
+
+            // One more byte shows an object that has grown since the listing, because another leader has written it again.
+            var bytes = new byte[stored.Bytes + 1];
+            var count = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken)
+                .ConfigureAwait(false);
+            return count > stored.Bytes ? skipped : new DownloadedSegment(stored, new ArraySegment<byte>(bytes, 0, count));
+        }
+    }
+
+    /// <summary>Verifies and decodes a segment, and reads it from the store if its bytes were not downloaded.</summary>
+    public Task<ArchiveSegment> ReadAsync(DownloadedSegment segment, CancellationToken cancellationToken)
+    {
+        var (stored, bytes) = segment;
+        return bytes.Count == 0 ? ReadAsync(stored, cancellationToken) : NameFailureAsync(KeyOf(stored), DecodeAsync);
+
+        async Task<ArchiveSegment> DecodeAsync(string key)
+        {
+            using var input = store.Decode(new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false));
+            return await SegmentFormat.ReadAsync(input, key, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     /// <inheritdoc cref="BaseFormat.ReadAsync"/>
     public Task<BackupGroup> ReadAsync(
         StoredBase stored, Func<BaseHeader, ReadOnlyMemory<byte>, Task>? onBlock, CancellationToken cancellationToken) =>
-        ReadAsync(KeyOf(stored), (input, key) => BaseFormat.ReadAsync(input, key, onBlock, cancellationToken), cancellationToken);
+        ReadAsync(stored, onBlock, static _ => { }, cancellationToken);
+
+    /// <summary>Reads and verifies a base, and reports how many of its stored bytes have been read so far.</summary>
+    public Task<BackupGroup> ReadAsync(
+        StoredBase stored, Func<BaseHeader, ReadOnlyMemory<byte>, Task>? onBlock, Action<long> onRead,
+        CancellationToken cancellationToken) => NameFailureAsync(KeyOf(stored), async key =>
+        {
+            var counted = new CountingStream(await store.OpenStoredAsync(key, cancellationToken).ConfigureAwait(false), onRead);
+            var input = store.Decode(counted);
+            await using var disposal = input.ConfigureAwait(false);
+            return await BaseFormat.ReadAsync(input, key, onBlock, cancellationToken).ConfigureAwait(false);
+        });
 
     /// <summary>Reads only the start of a base, which shows that this process has its key.</summary>
     public Task ReadHeaderAsync(StoredBase stored, CancellationToken cancellationToken) => ReadAsync(
@@ -156,13 +202,19 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
 
     private string KeyOf(StoredSegment stored) => $"{Key}/{ArchiveNames.HourOf(stored.First.Timestamp)}/{stored.Name}";
 
-    private async Task<T> ReadAsync<T>(string key, Func<Stream, string, Task<T>> read, CancellationToken cancellationToken)
-    {
-        try
+    private Task<T> ReadAsync<T>(string key, Func<Stream, string, Task<T>> read, CancellationToken cancellationToken) =>
+        NameFailureAsync(key, async _ =>
         {
             var input = await store.OpenAsync(key, cancellationToken).ConfigureAwait(false);
             await using var disposal = input.ConfigureAwait(false);
             return await read(input, key).ConfigureAwait(false);
+        });
+
+    private async Task<T> NameFailureAsync<T>(string key, Func<string, Task<T>> read)
+    {
+        try
+        {
+            return await read(key).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is InvalidDataException or FileNotFoundException)
         {
@@ -179,5 +231,26 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
                        where stored is not null && ArchiveNames.HourOf(stored.First.Timestamp) == hour
                        select stored with { Bytes = one.Bytes };
         return [.. segments];
+    }
+
+    private sealed class CountingStream(Stream inner, Action<long> onRead) : SequentialStream
+    {
+        private long _bytes;
+
+        public override bool CanRead => true;
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            var count = await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            _bytes += count;
+            onRead(_bytes);
+            return count;
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            inner.Dispose();
+            base.Dispose(disposing);
+        }
     }
 }

@@ -11,6 +11,11 @@ internal sealed class EncodedStore(IObjectStore inner, ObjectCodec codec) : IObj
     public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
         codec.Decode(await inner.OpenAsync(key, cancellationToken).ConfigureAwait(false));
 
+    public Task<Stream> OpenStoredAsync(string key, CancellationToken cancellationToken) =>
+        inner.OpenAsync(key, cancellationToken);
+
+    public Stream Decode(Stream stored) => codec.Decode(stored);
+
     public Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken) =>
         inner.ListAsync(folder, cancellationToken);
 

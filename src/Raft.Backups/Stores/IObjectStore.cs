@@ -23,6 +23,13 @@ internal interface IObjectStore : IDisposable
     /// <exception cref="InvalidDataException">Here or in a read: the object is damaged, or needs another key.</exception>
     Task<Stream> OpenAsync(string key, CancellationToken cancellationToken);
 
+    /// <summary>Opens an object as it is stored, for <see cref="Decode"/>. Its length is the one that a listing shows.</summary>
+    /// <exception cref="FileNotFoundException">The object does not exist.</exception>
+    Task<Stream> OpenStoredAsync(string key, CancellationToken cancellationToken) => OpenAsync(key, cancellationToken);
+
+    /// <summary>Returns what <see cref="OpenAsync"/> would for an object's stored bytes, which it disposes of.</summary>
+    Stream Decode(Stream stored) => stored;
+
     /// <summary>Lists the objects and folders directly in a folder, in ordinal order. A missing folder is empty.</summary>
     /// <remarks>
     /// A listing proves nothing. A versioned MinIO lists a folder whose objects are all deleted, s3rver hides one that holds only

@@ -39,6 +39,9 @@ internal sealed class HostGroup : ProcessGroup
         }
     }
 
+    /// <summary>Further settings for every server.</summary>
+    public string Settings { get; init; } = string.Empty;
+
     public int[] HttpPorts { get; } = FreePorts(Servers);
 
     /// <summary>The proxy in front of each server, if the links have any. The caller disposes them.</summary>
@@ -64,6 +67,7 @@ internal sealed class HostGroup : ProcessGroup
             }
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_listenPorts[index]}}, public-port = {{Ports[index]}} }
             {{tls}}
+            {{Settings}}
             """);
         return [.. _command, file];
     }

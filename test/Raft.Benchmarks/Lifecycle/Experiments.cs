@@ -23,7 +23,7 @@ internal static class Experiments
     public static async Task<int> RunAsync(
         string command, string[] arguments, string[] names, int defaultTurns, ExperimentFactory create)
     {
-        var options = new CommandOptions(command, arguments, "only", "against", "turns", "directory", "size");
+        var options = new CommandOptions(command, arguments, "only", "against", "turns", "directory", "size", "segments");
         string[] builds =
             [AppContext.BaseDirectory, .. options.Text("against", "").Split(',', StringSplitOptions.RemoveEmptyEntries)];
         var selected = options.Text("only", string.Join(',', names)).Split(',');

@@ -29,12 +29,21 @@ internal sealed class HttpHosts(HostGroup group) : IDisposable
         }
     }
 
-    public async Task StartAsync()
+    public void Launch()
     {
         Group.StartAll();
         Group.Running.ToList().ForEach(static host => host.DiscardOutput());
+    }
+
+    public async Task StartAsync()
+    {
+        Launch();
         await UntilAsync(() => TrySendAsync(0, "kv/a", [1]));
     }
+
+    /// <summary>Returns whether a host knows that its leader has found the archive of a lost cluster.</summary>
+    public async Task<bool> IsAwaitingRestoreAsync(int host) => await TrySendAsync(host, "status", null)
+        && (await GetAsync(host, "status")).GetRawText().Contains("log archive of its predecessor", StringComparison.Ordinal);
 
     public int Next(int host) => (host + 1) % Group.Count;
 

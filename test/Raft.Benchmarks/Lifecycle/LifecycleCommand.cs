@@ -7,7 +7,10 @@ namespace Raft.Benchmarks.Lifecycle;
 internal static class LifecycleCommand
 {
     private static readonly string[] Names =
-        ["kill", "stop", "client", "records", "entities", "memory", "growth", "bulk", "entity-backup"];
+    [
+        "kill", "stop", "client", "records", "entities", "memory", "growth", "bulk", "entity-backup", "restore-log",
+        "restore-state",
+    ];
 
     public static Task<int> RunAsync(string[] arguments) => Experiments.RunAsync("lifecycle", arguments, Names, 20, Create);
 
@@ -20,6 +23,8 @@ internal static class LifecycleCommand
             "memory" or "growth" => new HostMemory(directory, host, isLarge: name == "growth"),
             "bulk" => new StateTransfers(directory, host, options.Bytes("size", 512L << 20)),
             "entity-backup" => new EntityBackup(directory, Experiments.BenchmarksOf(build), options.Bytes("size", 2L << 30)),
+            "restore-log" => new ArchiveRestore(directory, host, stateBytes: 0, (int)options.Number("segments", 1200)),
+            "restore-state" => new ArchiveRestore(directory, host, options.Bytes("size", 256L << 20), segments: 0),
             _ => new NodeFailover(name, directory, Experiments.BenchmarksOf(build)),
         };
     }

@@ -79,12 +79,12 @@ internal abstract class ProcessGroup : IDisposable
     public static void RunHostCommand(params string[] arguments) => RunCommand(HostExecutable, arguments);
 
     /// <summary>Runs a program, and throws if it fails.</summary>
-    public static void RunCommand(string executable, string[] arguments)
+    public static void RunCommand(string executable, string[] arguments, int expectedExitCode = 0)
     {
         using var process = Process.Start(new ProcessStartInfo(executable, arguments) { RedirectStandardOutput = true })!;
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
-        if (process.ExitCode != 0)
+        if (process.ExitCode != expectedExitCode)
         {
             throw new InvalidOperationException($"'{string.Join(' ', arguments)}' exited with {process.ExitCode}: {output}");
         }
