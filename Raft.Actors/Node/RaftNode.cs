@@ -127,8 +127,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _storageRepair = new StorageRepair(state, output, _machine, _retainedSnapshots, _snapshots, _compaction);
         _erasure = new Erasure(
             state, output, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, _archive, environment.Files,
-            () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId));
-        var disk = new DiskMonitor(state, output, _machine, _snapshots, environment.UsesDatabase);
+            FindSegmentJournal);
+        var disk = new DiskMonitor(state, output, _machine, _snapshots, environment.UsesDatabase, FindSegmentJournal);
         _bootstrapper = new GroupBootstrapper(state, output);
         _forwarder = new RequestForwarder(state, output);
         var release = new ReleaseReadiness(state, output, _machine);
@@ -266,4 +266,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
         public override void DeleteJournalTo(long sequenceNr) => node.DeleteMessages(sequenceNr);
     }
+
+    private IActorRef? FindSegmentJournal() => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId);
 }

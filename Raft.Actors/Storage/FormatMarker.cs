@@ -9,7 +9,7 @@ namespace Raft.Actors.Storage;
 /// </summary>
 internal static class FormatMarker
 {
-    public const string FileName = "format-14";
+    public const string FileName = "format-15";
 
     /// <summary>Verifies that a directory has this version's format or no journal, without changing anything.</summary>
     /// <exception cref="RaftConfigurationException">The directory has another format.</exception>

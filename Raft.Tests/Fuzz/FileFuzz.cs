@@ -40,16 +40,17 @@ internal sealed class FileFuzz(Action<string> report)
             kinds.Add(await StoredFiles.CreateAsync(journal, isStopped: false));
         }
 
+        kinds.AddRange([kinds[0].InReusedFiles(), kinds[1].InReusedFiles()]);
         var archive = await ArchiveAsync();
         using var directory = new TemporaryDirectory();
         for (var done = 0; done < count; done++)
         {
             var current = unchecked(seed + done);
             var random = new Random(current);
-            var kind = random.Next(10);
-            var (outcome, description) = kind == 9
+            var kind = random.Next(kinds.Count + 1);
+            var (outcome, description) = kind == kinds.Count
                 ? await ArchiveAsync(random, archive)
-                : Run(random, kinds[kind < 6 ? kind % 2 : 2 + (kind % 2)], directory.Path);
+                : Run(random, kinds[kind], directory.Path);
             _outcomes[outcome] = _outcomes.GetValueOrDefault(outcome) + 1;
             if (outcome.StartsWith("WRONG", StringComparison.Ordinal))
             {

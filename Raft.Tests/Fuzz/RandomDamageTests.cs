@@ -210,11 +210,14 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     private static async Task<List<FileSet>> ServerSubjectsAsync()
     {
         var subjects = new List<FileSet>();
-        foreach (var kind in (StorageProvider[])[StorageProvider.Files, StorageProvider.Sqlite])
+        var segments = await StoredFiles.CreateAsync(StorageProvider.Files, isStopped: true, writes: 15);
+        var database = await StoredFiles.CreateAsync(StorageProvider.Sqlite, isStopped: true, writes: 15);
+        foreach (var stored in (StoredFiles[])[segments, segments.InReusedFiles(), database])
         {
             using var directory = new TemporaryDirectory();
-            StoredFiles.LayOut(directory.Path, (await StoredFiles.CreateAsync(kind, isStopped: true, writes: 15)).Files);
-            var journal = await ExactAsync($"{kind} journal", directory.Path, root => Task.FromResult(ReadJournal(root, kind)));
+            StoredFiles.LayOut(directory.Path, stored.Files);
+            var journal = await ExactAsync(
+                stored.Name, directory.Path, root => Task.FromResult(ReadJournal(root, stored.Journal)));
             subjects.Add(journal with { IsTarget = static file => !IsSnapshot(file) });
         }
 

@@ -1,5 +1,7 @@
+using System.Buffers;
 using Akka.Configuration;
 using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Segments;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.LogBuilder;
@@ -59,6 +61,31 @@ internal sealed record StoredFiles(
             settings with { Directory = left }, Server, Group, isReadOnly: true, out var opened);
         return new StoredFiles(
             $"{journal}, {(isStopped ? "stopped" : "killed")}", journal, files, [.. opened.ReadJournal()], confirmed);
+    }
+
+    /// <summary>Returns the same journal with each segment in a reused file, whose old content is another segment.</summary>
+    public StoredFiles InReusedFiles()
+    {
+        using var directory = new TemporaryDirectory();
+        var names = Files.Keys.Where(static name => Path.GetExtension(name) == ".seg").ToList();
+        Assert.True(names.Count > 1);
+        var files = Files;
+        foreach (var (position, name) in names.Index())
+        {
+            var header = SegmentHeader.TryDecode(Files[name])!;
+            var scan = SegmentScan.Of(Files[name], header, header.RecordsStart);
+            var records = new ArrayBufferWriter<byte>();
+            records.Write(Files[name].AsSpan(header.RecordsStart..(int)scan.End));
+            File.WriteAllBytes(directory["spare"], Files[names[position == 0 ? 1 : position - 1]]);
+            using (var segment = Segment.Reuse(LocalFileSystem.Instance, directory["spare"], directory[name], header))
+            {
+                segment.Append(records, [], scan.LastSequenceNr, scan.DeletedTo);
+            }
+
+            files = files.SetItem(name, File.ReadAllBytes(directory[name]));
+        }
+
+        return this with { Name = $"{Name}, reused", Files = files };
     }
 
     /// <summary>Empties a directory and writes the files to it.</summary>

@@ -60,9 +60,9 @@ public sealed class LostFilesTests
         await using var cluster = new ArchivingCluster { Settings = SettingsOf(directory, "files") }.Start();
         await cluster.WriteAsync("a");
 
-        File.Delete(Path.Combine(directory["data"], ArchivingCluster.Diary, "n0", "format-14"));
+        File.Delete(Path.Combine(directory["data"], ArchivingCluster.Diary, "n0", "format-15"));
 
-        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "format-14 was deleted or moved");
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "format-15 was deleted or moved");
     }
 
     [Fact]

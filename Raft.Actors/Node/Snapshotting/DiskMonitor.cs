@@ -3,17 +3,23 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Segments;
 
 namespace Raft.Actors.Node.Snapshotting;
 
-/// <summary>Measures the server's disk, and asks a state on disk to release space while it is down to its reserve.</summary>
+/// <summary>Measures the server's disk, and asks the journal and a state on disk to release space while it runs short.</summary>
 internal sealed class DiskMonitor(
-    NodeState state, NodeOutput output, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase)
+    NodeState state, NodeOutput output, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase,
+    Func<IActorRef?> segmentJournal)
 {
+    // The journal's spare files go while this much is left above the reserve, so that they cause no refusal of a command.
+    private const long SpareMarginBytes = 256 * 1024 * 1024;
+
     private static readonly TimeSpan ReleaseInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private TimeSpan _releaseAt;
+    private TimeSpan _deleteSparesAt;
     private TimeSpan _warnAt;
 
     /// <summary>Measures the disk if the last measurement is outdated.</summary>
@@ -28,6 +34,13 @@ internal sealed class DiskMonitor(
         state.Disk.Measure(
             now, snapshots.NextSnapshotBytes, isStoringSnapshot: snapshots.Pending is not null,
             hasReserve: machine.Profile.IsDurable || !usesDatabase);
+        var isNearReserve = state.Disk.Space is { } space && space.FreeBytes - space.ReserveBytes < SpareMarginBytes;
+        if (isNearReserve && now >= _deleteSparesAt && segmentJournal() is { } journal)
+        {
+            _deleteSparesAt = now + ReleaseInterval;
+            output.Tell(journal, DeleteSpareFiles.Instance);
+        }
+
         if (state.Disk.Shortage is not { } disk)
         {
             return;

@@ -32,14 +32,15 @@ internal readonly record struct RecordHeader(SegmentRecordKind Kind, int Length,
 
     /// <summary>Writes the header and checksum into a record buffer that already contains the body.</summary>
     /// <param name="record">The buffer for the header and body.</param>
-    public void WriteTo(Span<byte> record)
+    /// <param name="ordinal">The segment that gets the record.</param>
+    public void WriteTo(Span<byte> record, long ordinal)
     {
         BinaryPrimitives.WriteInt32LittleEndian(record, Length);
         record[8] = (byte)Kind;
         record[9..12].Clear();
         BinaryPrimitives.WriteInt32LittleEndian(record[12..], PositionInBatch);
         BinaryPrimitives.WriteInt64LittleEndian(record[16..], SequenceNr);
-        BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
+        BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record, ordinal));
     }
 
     /// <summary>Parses a header without verifying the checksum, which <see cref="IsIntact"/> does.</summary>
@@ -66,10 +67,14 @@ internal readonly record struct RecordHeader(SegmentRecordKind Kind, int Length,
 
     /// <summary>Returns whether a record's checksum is valid.</summary>
     /// <param name="record">The header and body.</param>
-    public static bool IsIntact(ReadOnlySpan<byte> record) =>
-        BinaryPrimitives.ReadUInt32LittleEndian(record[4..]) == Checksum(record);
+    /// <param name="ordinal">The segment that has the record.</param>
+    public static bool IsIntact(ReadOnlySpan<byte> record, long ordinal) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(record[4..]) == Checksum(record, ordinal);
 
-    // The checksum excludes the length field. A corrupt length is still detected, because it changes the range that is
-    // checksummed.
-    private static uint Checksum(ReadOnlySpan<byte> record) => Crc32C.Of(record[ChecksumFrom..]);
+    /// <summary>
+    /// Returns the checksum of a record, or of its beginning. It starts from the segment's ordinal, so the old records in a
+    /// reused file never match. It excludes the length field, whose damage changes the range that is checksummed.
+    /// </summary>
+    public static uint Checksum(ReadOnlySpan<byte> record, long ordinal) =>
+        Crc32C.Continue((uint)ordinal, record[ChecksumFrom..]);
 }

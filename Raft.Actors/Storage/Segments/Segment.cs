@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
@@ -20,10 +21,9 @@ internal sealed class Segment : IDisposable
     private readonly long _lastWriteStart;
     private long _allocatedTo;
 
-    private Segment(string path, long ordinal, IFile file, SegmentHeader header, SegmentScan scan)
+    private Segment(string path, IFile file, SegmentHeader header, SegmentScan scan)
     {
         Path = path;
-        Ordinal = ordinal;
         _file = file;
         Header = header;
         _index = scan.Index;
@@ -37,7 +37,7 @@ internal sealed class Segment : IDisposable
     public string Path { get; }
 
     /// <summary>The segment's position in the sequence of segment files.</summary>
-    public long Ordinal { get; }
+    public long Ordinal => Header.Ordinal;
 
     public SegmentHeader Header { get; }
 
@@ -59,9 +59,9 @@ internal sealed class Segment : IDisposable
     /// <exception cref="IOException">
     /// The file could not be created, or a file with that name exists and may contain data.
     /// </exception>
-    public static Segment Create(IFileSystem fileSystem, string directory, long ordinal, SegmentHeader header)
+    public static Segment Create(IFileSystem fileSystem, string directory, SegmentHeader header)
     {
-        var path = System.IO.Path.Combine(directory, NameOf(ordinal));
+        var path = System.IO.Path.Combine(directory, NameOf(header.Ordinal));
         if (fileSystem.FileExists(path) && HasNoRecords(fileSystem, path, header.PersistenceId))
         {
             // Remove the file left by an earlier failed attempt to create this segment. If a sync failed, its header is valid.
@@ -73,16 +73,10 @@ internal sealed class Segment : IDisposable
         var file = fileSystem.Open(path, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
         try
         {
-            var bytes = header.Encode();
-            file.Write(bytes, 0);
+            file.Write(header.Encode(), 0);
             file.Sync();
             fileSystem.SyncDirectory(directory);
-            return new Segment(
-                path,
-                ordinal,
-                file,
-                header,
-                new SegmentScan(header.FirstSequenceNr - 1, header.DeletedTo, bytes.Length, [], SegmentTail.Free));
+            return new Segment(path, file, header, SegmentScan.Empty(header));
         }
         catch
         {
@@ -91,24 +85,37 @@ internal sealed class Segment : IDisposable
         }
     }
 
+    /// <summary>Durably creates a segment from a spare file. After a failure, the segment's file may exist.</summary>
+    /// <remarks>The file gets its header before its name, so a crash leaves either a spare file or an empty segment.</remarks>
+    public static Segment Reuse(IFileSystem fileSystem, string spare, string path, SegmentHeader header)
+    {
+        using (var file = fileSystem.Open(spare, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete))
+        {
+            header = ReusedFile.Format(file, header);
+        }
+
+        fileSystem.Move(spare, path);
+        fileSystem.SyncDirectory(System.IO.Path.GetDirectoryName(path)!);
+        return OpenScanned(fileSystem, path, header, SegmentScan.Empty(header), isReadOnly: false);
+    }
+
     /// <summary>Opens a segment and verifies all its records, without modifying the file.</summary>
     /// <param name="fileSystem">The file system.</param>
     /// <param name="path">The file's path.</param>
-    /// <param name="ordinal">The segment's position in the sequence of segment files.</param>
     /// <param name="isLast">Whether this is the newest segment, whose last write may have been torn by a crash.</param>
     /// <param name="isReadOnly">Whether to open the file only for reading.</param>
     /// <param name="buffer">Holds the file while it is scanned.</param>
     /// <exception cref="InvalidDataException">The segment is damaged.</exception>
     public static Segment Open(
-        IFileSystem fileSystem, string path, long ordinal, bool isLast, bool isReadOnly, ArrayBufferWriter<byte> buffer)
+        IFileSystem fileSystem, string path, bool isLast, bool isReadOnly, ArrayBufferWriter<byte> buffer)
     {
         var bytes = ReadWhole(fileSystem, path, buffer);
-        if (SegmentHeader.TryDecode(bytes, out var from) is not { } header)
+        if (Unmask(bytes) is not { } header)
         {
             throw JournalDamage.Error($"{path} has no valid segment header: it is damaged, or not a journal segment");
         }
 
-        var scan = SegmentScan.Of(bytes, header, from);
+        var scan = SegmentScan.Of(bytes, header, header.RecordsStart);
         if (scan.Tail == SegmentTail.FollowedByLaterWrite || (isLast && scan.Tail == SegmentTail.Damaged))
         {
             var detail = scan.Tail == SegmentTail.FollowedByLaterWrite
@@ -118,7 +125,7 @@ internal sealed class Segment : IDisposable
                 $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {detail}");
         }
 
-        return OpenScanned(fileSystem, path, ordinal, header, scan, isReadOnly);
+        return OpenScanned(fileSystem, path, header, scan, isReadOnly);
     }
 
     /// <summary>
@@ -129,32 +136,51 @@ internal sealed class Segment : IDisposable
         IFileSystem fileSystem, string path, long ordinal, string persistenceId, bool isLast, bool isReadOnly)
     {
         var bytes = ReadWhole(fileSystem, path, new());
-        var stored = SegmentHeader.TryDecode(bytes, out var from);
-        var header = stored;
-        var scan = header is null ? null : SegmentScan.Of(bytes, header, from);
-        while (scan?.Tail != SegmentTail.Free && SegmentScan.FindEvent(bytes, (int)(scan?.End ?? 0) + 1) is { } next)
+        var stored = SegmentHeader.TryDecode(bytes)?.Ordinal == ordinal ? Unmask(bytes) : null;
+        var header = stored ?? new SegmentHeader(persistenceId, ordinal, 0, 0);
+        if (stored is null && SegmentScan.FindEvent(bytes, 0, ordinal) is null)
         {
-            header = new SegmentHeader(stored?.PersistenceId ?? persistenceId, next.SequenceNr, scan?.DeletedTo ?? 0);
+            // Only the header says whether the file is reused, so its records may be masked.
+            header = header with { OldSectors = 0 };
+            header.ToggleMask(bytes, 0);
+        }
+
+        var scan = stored is null ? null : SegmentScan.Of(bytes, header, header.RecordsStart);
+        while (scan?.Tail != SegmentTail.Free && SegmentScan.FindEvent(bytes, (int)(scan?.End ?? 0) + 1, ordinal) is { } next)
+        {
+            header = header with { FirstSequenceNr = next.SequenceNr, DeletedTo = scan?.DeletedTo ?? 0 };
             scan = SegmentScan.Of(bytes, header, (int)next.Offset);
         }
 
-        if (scan is null || header?.PersistenceId != persistenceId || (isLast && scan.Tail != SegmentTail.Free))
+        if (scan is null || header.PersistenceId != persistenceId || (isLast && scan.Tail != SegmentTail.Free))
         {
             return null;
         }
 
-        var segment = OpenScanned(fileSystem, path, ordinal, header, scan, isReadOnly);
+        var segment = OpenScanned(fileSystem, path, header, scan, isReadOnly);
         segment.StartsAfterDamage = !ReferenceEquals(header, stored);
         return segment;
     }
 
+    /// <summary>Decodes a file's header, and unmasks its records. Returns null without a whole header and table.</summary>
+    public static SegmentHeader? Unmask(Span<byte> file)
+    {
+        if (SegmentHeader.TryDecode(file) is not { } header || header.RecordsStart > file.Length)
+        {
+            return null;
+        }
+
+        header.ToggleMask(file[header.RecordsStart..], header.RecordsStart);
+        return header;
+    }
+
     private static Segment OpenScanned(
-        IFileSystem fileSystem, string path, long ordinal, SegmentHeader header, SegmentScan scan, bool isReadOnly)
+        IFileSystem fileSystem, string path, SegmentHeader header, SegmentScan scan, bool isReadOnly)
     {
         var file = fileSystem.Open(path, isReadOnly ? FileAccess.Read : FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
         try
         {
-            return new Segment(path, ordinal, file, header, scan);
+            return new Segment(path, file, header, scan);
         }
         catch
         {
@@ -168,7 +194,7 @@ internal sealed class Segment : IDisposable
     /// file longer than a header may contain acknowledged events, regardless of its content.
     /// </summary>
     public static bool IsUnfinished(IFileSystem fileSystem, string path, string persistenceId) =>
-        HasNoRecords(fileSystem, path, persistenceId) && SegmentHeader.TryDecode(fileSystem.ReadAllBytes(path), out _) is null;
+        HasNoRecords(fileSystem, path, persistenceId) && SegmentHeader.TryDecode(fileSystem.ReadAllBytes(path)) is null;
 
     private static bool HasNoRecords(IFileSystem fileSystem, string path, string persistenceId) =>
         fileSystem.GetLinkTarget(path) is null && fileSystem.GetSize(path) <= SegmentHeader.LengthFor(persistenceId);
@@ -176,18 +202,28 @@ internal sealed class Segment : IDisposable
     public static string NameOf(long ordinal) => $"journal-{ordinal:D20}.seg";
 
     /// <summary>Appends records and syncs the file. The records are durable when the method returns.</summary>
-    /// <param name="records">The encoded records.</param>
+    /// <param name="records">The encoded records, which are overwritten.</param>
     /// <param name="offsets">The offset of each event within <paramref name="records"/>.</param>
     /// <param name="lastSequenceNr">The sequence number of the last event after this write.</param>
     /// <param name="deletedTo">The sequence number up to which events are deleted after this write.</param>
-    public void Append(ReadOnlySpan<byte> records, ReadOnlySpan<SegmentIndexEntry> offsets, long lastSequenceNr, long deletedTo)
+    public void Append(
+        ArrayBufferWriter<byte> records, ReadOnlySpan<SegmentIndexEntry> offsets, long lastSequenceNr, long deletedTo)
     {
-        _file.Write(records, End);
-        var end = End + records.Length;
+        var length = records.WrittenCount;
+        if (Header.IsReused)
+        {
+            var padding = ReusedFile.PaddingAfter(End + length);
+            records.GetSpan(padding)[..padding].Clear();
+            records.Advance(padding);
+            Header.ToggleMask(MemoryMarshal.AsMemory(records.WrittenMemory).Span, End);
+        }
+
+        _file.Write(records.WrittenSpan, End);
+        var end = End + records.WrittenCount;
         if (end > _allocatedTo)
         {
             // Preallocate space after a small write. Large writes extend the file themselves.
-            if (records.Length < GrowBy / 8)
+            if (length < GrowBy / 8)
             {
                 _file.Write(Zeros, end);
                 end += Zeros.Length;
@@ -202,16 +238,17 @@ internal sealed class Segment : IDisposable
             SegmentIndexEntry.Add(_index, sequenceNr, End + offset);
         }
 
-        End += records.Length;
+        End += length;
         LastSequenceNr = lastSequenceNr;
         DeletedTo = deletedTo;
     }
 
-    /// <summary>Makes a newly opened segment durable up to its last record, and removes the rest.</summary>
+    /// <summary>Makes a newly opened segment durable up to its last record. A reused file must get no more records.</summary>
     public void Recover()
     {
-        // The remains of a torn write could be mistaken for a record after later appends.
-        if (End < _allocatedTo)
+        // The remains of a torn write could be mistaken for a record after later appends. Truncating a reused file would
+        // leave zeros in the middle of a sector, which are neither old data nor masked.
+        if (End < _allocatedTo && !Header.IsReused)
         {
             _file.Truncate(End);
             _allocatedTo = End;
@@ -262,7 +299,7 @@ internal sealed class Segment : IDisposable
         }
     }
 
-    private static ReadOnlySpan<byte> ReadWhole(IFileSystem fileSystem, string path, ArrayBufferWriter<byte> buffer)
+    private static Span<byte> ReadWhole(IFileSystem fileSystem, string path, ArrayBufferWriter<byte> buffer)
     {
         using var file = fileSystem.Open(path, FileAccess.Read, FileShare.Read);
         var length = file.Length;
@@ -282,11 +319,13 @@ internal sealed class Segment : IDisposable
     {
         Span<byte> fixedPart = stackalloc byte[RecordHeader.Size];
         ReadExactly(fixedPart, position);
+        Header.ToggleMask(fixedPart, position);
         if (RecordHeader.TryRead(fixedPart, out var header) && header.Length <= End - position - RecordHeader.Size)
         {
             var record = new byte[header.TotalLength];
             ReadExactly(record, position);
-            if (RecordHeader.IsIntact(record))
+            Header.ToggleMask(record, position);
+            if (RecordHeader.IsIntact(record, Ordinal))
             {
                 return (header, record.AsMemory(RecordHeader.Size));
             }

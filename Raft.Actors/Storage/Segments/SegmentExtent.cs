@@ -25,11 +25,12 @@ internal sealed record SegmentExtent(IFileSystem FileSystem, string Path, Segmen
         using var file = FileSystem.OpenSequential(Path);
         var header = new byte[SegmentHeader.LengthFor(Header.PersistenceId)];
         file.ReadExactly(header);
-        if (SegmentHeader.TryDecode(header, out _) != Header)
+        if (SegmentHeader.TryDecode(header) != Header)
         {
             throw new InvalidDataException("its header is invalid");
         }
 
+        file.Position = Header.RecordsStart;
         var reported = 0L;
         var next = Header.FirstSequenceNr;
         while (file.Position < End)
@@ -53,6 +54,7 @@ internal sealed record SegmentExtent(IFileSystem FileSystem, string Path, Segmen
         var offset = file.Position;
         Span<byte> fixedPart = stackalloc byte[RecordHeader.Size];
         file.ReadExactly(fixedPart);
+        Header.ToggleMask(fixedPart, offset);
         if (RecordHeader.TryRead(fixedPart, out var header) && header.Length <= End - file.Position
             && (header.Kind == SegmentRecordKind.Deletion || header.SequenceNr == sequenceNr))
         {
@@ -60,7 +62,8 @@ internal sealed record SegmentExtent(IFileSystem FileSystem, string Path, Segmen
             var record = buffer.Memory.Span[..header.TotalLength];
             fixedPart.CopyTo(record);
             file.ReadExactly(record[RecordHeader.Size..]);
-            if (RecordHeader.IsIntact(record))
+            Header.ToggleMask(record[RecordHeader.Size..], offset + RecordHeader.Size);
+            if (RecordHeader.IsIntact(record, Header.Ordinal))
             {
                 return header.Kind == SegmentRecordKind.Event ? sequenceNr + 1 : sequenceNr;
             }

@@ -20,6 +20,9 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 {
     private static readonly TimeSpan MarkInterval = TimeSpan.FromSeconds(1);
 
+    // Only a busy journal gains from spare files, and only its files are still in the page cache when they are read for reuse.
+    private static readonly TimeSpan SpareLifetime = TimeSpan.FromSeconds(30);
+
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private readonly EventCodec _codec = new((ExtendedActorSystem)Context.System);
     private readonly IFileSystem _fileSystem;
@@ -116,6 +119,9 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
             case QuarantineJournal:
                 Sender.Tell(Quarantine(), Self);
                 return true;
+            case DeleteSpareFiles:
+                DeleteSpares();
+                return true;
             case MarkIsDue:
                 _isMarkDue = false;
                 UpdateMark(mark => mark.Record(Log.LastSequenceNr));
@@ -130,10 +136,25 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         if (_log is { } log)
         {
             UpdateMark(mark => mark.RecordAndSync(log.LastSequenceNr));
+            DeleteSpares();
             _mark?.Dispose();
             _mark = null;
             log.Dispose();
             _log = null;
+        }
+    }
+
+    private void DeleteSpares()
+    {
+        try
+        {
+            _log?.DeleteSpareFiles();
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            _logger.Warning(
+                "{Server} failed to delete a spare journal file: {Reason}; it will retry after the next snapshot",
+                _persistenceId, exception.Message);
         }
     }
 
@@ -306,6 +327,11 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
             _logger.Warning(
                 exception, "{Server} failed to delete journal events up to {SequenceNr}", _persistenceId, delete.ToSequenceNr);
             response = new DeleteMessagesFailure(exception, delete.ToSequenceNr);
+        }
+
+        if (_log is { HasSpareFiles: true })
+        {
+            Timers.StartSingleTimer(DeleteSpareFiles.Instance, DeleteSpareFiles.Instance, SpareLifetime);
         }
 
         delete.PersistentActor.Tell(response, ActorRefs.NoSender);

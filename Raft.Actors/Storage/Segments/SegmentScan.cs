@@ -16,18 +16,21 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     /// <summary>The offset of the last write that has a valid record; 0 if the header was the last write.</summary>
     public long LastWriteStart { get; init; }
 
+    public static SegmentScan Empty(SegmentHeader header) =>
+        new(header.FirstSequenceNr - 1, header.DeletedTo, header.RecordsStart, [], SegmentTail.Free);
+
     /// <summary>Scans a whole segment.</summary>
-    /// <param name="bytes">The file's content.</param>
+    /// <param name="bytes">The file's content, with its records unmasked. Unwritten sectors are zeroed in it.</param>
     /// <param name="header">The segment's header.</param>
     /// <param name="from">The offset of the first record.</param>
-    public static SegmentScan Of(ReadOnlySpan<byte> bytes, SegmentHeader header, int from)
+    public static SegmentScan Of(Span<byte> bytes, SegmentHeader header, int from)
     {
         var last = header.FirstSequenceNr - 1;
         var deletedTo = header.DeletedTo;
         var position = from;
         var lastWriteStart = 0;
         var index = new List<SegmentIndexEntry>();
-        while (TryReadIntact(bytes[position..], out var record)
+        while (TryReadIntact(bytes[position..], header.Ordinal, out var record)
             && (record.Kind == SegmentRecordKind.Deletion || record.SequenceNr == last + 1))
         {
             if (record.Kind == SegmentRecordKind.Deletion)
@@ -44,20 +47,25 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
             position += record.TotalLength;
         }
 
-        var tail = IsFollowedByLaterWrite(bytes[position..], last) ? SegmentTail.FollowedByLaterWrite
-            : TornWrite.IsPossible(bytes, position, last) ? SegmentTail.Free
+        if (header.IsReused)
+        {
+            ReusedFile.ClearUnwritten(bytes, header, position);
+        }
+
+        var tail = IsFollowedByLaterWrite(bytes[position..], last, header.Ordinal) ? SegmentTail.FollowedByLaterWrite
+            : TornWrite.IsPossible(bytes, position, last, header.Ordinal) ? SegmentTail.Free
             : SegmentTail.Damaged;
         return new SegmentScan(last, deletedTo, position, index, tail) { LastWriteStart = lastWriteStart };
     }
 
     /// <summary>Finds the first intact event from an offset on; null if there is none.</summary>
-    public static SegmentIndexEntry? FindEvent(ReadOnlySpan<byte> bytes, int from)
+    public static SegmentIndexEntry? FindEvent(ReadOnlySpan<byte> bytes, int from, long ordinal)
     {
         for (var position = from; position + RecordHeader.Size <= bytes.Length; position++)
         {
             // Test the kind and its padding first, because a checksum at every offset would take quadratic time.
             if (bytes.Slice(position + 8, 4) is [(byte)SegmentRecordKind.Event, 0, 0, 0]
-                && TryReadIntact(bytes[position..], out var record))
+                && TryReadIntact(bytes[position..], ordinal, out var record))
             {
                 return new SegmentIndexEntry(record.SequenceNr, position);
             }
@@ -70,7 +78,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     /// Returns whether an intact event of a later write follows the last valid record. Each write is synced before the next,
     /// so a crash can tear only the last one. Within that write, records may have reached the disk out of order.
     /// </summary>
-    private static bool IsFollowedByLaterWrite(ReadOnlySpan<byte> bytes, long last)
+    private static bool IsFollowedByLaterWrite(ReadOnlySpan<byte> bytes, long last, long ordinal)
     {
         // Every event is at least as long as its header, so a higher sequence number is just a byte pattern inside a body.
         var maxSequenceNr = last + 1 + (bytes.Length / RecordHeader.Size);
@@ -80,7 +88,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
                 && RecordHeader.TryRead(bytes[position..], out var record)
                 && IsOfLaterWrite(record, last)
                 && record.SequenceNr <= maxSequenceNr
-                && TryReadIntact(bytes[position..], out _))
+                && TryReadIntact(bytes[position..], ordinal, out _))
             {
                 return true;
             }
@@ -93,10 +101,10 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     private static bool IsOfLaterWrite(RecordHeader record, long last) =>
         record.SequenceNr - record.PositionInBatch > last + 1 || (record.SequenceNr == last + 1 && record.PositionInBatch == 0);
 
-    private static bool TryReadIntact(ReadOnlySpan<byte> bytes, out RecordHeader header) =>
+    private static bool TryReadIntact(ReadOnlySpan<byte> bytes, long ordinal, out RecordHeader header) =>
         RecordHeader.TryRead(bytes, out header)
         && header.Length <= bytes.Length - RecordHeader.Size
-        && RecordHeader.IsIntact(bytes[..header.TotalLength]);
+        && RecordHeader.IsIntact(bytes[..header.TotalLength], ordinal);
 }
 
 /// <summary>Classifies the bytes after a segment's last valid record.</summary>

@@ -27,8 +27,12 @@ internal sealed class SegmentedLog : IDisposable
     // The files before covered damage. The next deletion removes them.
     private readonly Queue<string> _ignoredFiles = [];
     private readonly Dictionary<string, IDisposable?> _watches = [];
+    private readonly SpareFiles _spares;
     private bool _isReadOnly;
     private bool _mustRoll;
+
+    // The next segment's file, if a failed attempt to reuse a spare file may have left it.
+    private string? _unfinished;
 
     private SegmentedLog(IFileSystem fileSystem, string directory, string persistenceId, long segmentSize)
     {
@@ -36,6 +40,7 @@ internal sealed class SegmentedLog : IDisposable
         _directory = directory;
         _persistenceId = persistenceId;
         _segmentSize = segmentSize;
+        _spares = new SpareFiles(fileSystem, directory);
     }
 
     /// <summary>The highest sequence number, including deleted events, or 0 if no event was ever written.</summary>
@@ -50,9 +55,15 @@ internal sealed class SegmentedLog : IDisposable
     /// <summary>The number of segment files.</summary>
     public int Segments => _segments.Count;
 
+    public bool HasSpareFiles => _spares.Count > 0;
+
+    private long NextOrdinal => _segments.Count == 0 ? 1 : _segments[^1].Ordinal + 1;
+
+    private bool IsRollDue => _segments.Count == 0 || _mustRoll || _segments[^1].End >= _segmentSize;
+
     /// <summary>
     /// Opens the log in an existing directory and verifies all segments. Only if they are intact does it truncate a torn
-    /// write, make the last write durable, and delete a partially created segment.
+    /// write, make the last write durable, and delete a partially created segment and the spare files.
     /// </summary>
     /// <param name="fileSystem">The file system.</param>
     /// <param name="directory">The directory that contains the segments.</param>
@@ -140,17 +151,15 @@ internal sealed class SegmentedLog : IDisposable
     public void DeleteTo(long sequenceNr)
     {
         sequenceNr = Math.Min(sequenceNr, LastSequenceNr);
-        if (sequenceNr <= DeletedTo)
+        if (sequenceNr > DeletedTo)
         {
-            return;
+            _buffer.ResetWrittenCount();
+            _offsets.Clear();
+            Buffer(new RecordHeader(SegmentRecordKind.Deletion, 0, 0, sequenceNr), default);
+            Write(LastSequenceNr, sequenceNr);
         }
 
-        _buffer.ResetWrittenCount();
-        _offsets.Clear();
-        Buffer(new RecordHeader(SegmentRecordKind.Deletion, 0, 0, sequenceNr), default);
-        Write(LastSequenceNr, sequenceNr);
-
-        var hasDeletedFile = _ignoredFiles.Count > 0;
+        // An earlier call may have failed after its write, so the files are removed even if no event is new.
         while (_ignoredFiles.TryPeek(out var ignored))
         {
             _fileSystem.Delete(ignored);
@@ -160,28 +169,42 @@ internal sealed class SegmentedLog : IDisposable
         while (_segments.Count > 1 && _segments[0].LastSequenceNr <= DeletedTo)
         {
             Close(_segments[0]);
-            _fileSystem.Delete(_segments[0].Path);
+            _spares.Retire(_segments[0]);
             _segments.RemoveAt(0);
-            hasDeletedFile = true;
         }
 
-        if (hasDeletedFile)
-        {
-            _fileSystem.SyncDirectory(_directory);
-        }
+        _spares.DeleteUnused();
+        _fileSystem.SyncDirectory(_directory);
+        _spares.OnDirectorySynced();
+    }
+
+    /// <summary>Deletes the spare files. The current segments will be deleted too, instead of becoming spare files.</summary>
+    public void DeleteSpareFiles()
+    {
+        _spares.GiveUp(NextOrdinal);
+        _spares.DeleteUnused();
     }
 
     /// <summary>Returns the synced prefix of each segment, oldest first.</summary>
     public ImmutableArray<SegmentExtent> Extents() =>
         [.. _segments.Select(segment => new SegmentExtent(_fileSystem, segment.Path, segment.Header, segment.End))];
 
-    /// <summary>Closes a segment for further writes, so that <see cref="DeleteTo"/> can remove its file.</summary>
+    /// <summary>
+    /// Closes a segment for further writes, so that <see cref="DeleteTo"/> can remove its file. The caller wants to be rid
+    /// of deleted data or of a bad sector, so no file that exists now is reused, and the next deletion removes the spare files.
+    /// </summary>
     /// <returns>The sequence number of its last event; null if the segment was deleted.</returns>
     public long? Seal(string? path)
     {
         var segment = _segments.FindLast(segment => path is null || segment.Path == path);
-        _mustRoll |= segment is not null && segment == _segments[^1];
-        return segment?.LastSequenceNr;
+        if (segment is null)
+        {
+            return null;
+        }
+
+        _mustRoll |= segment == _segments[^1];
+        _spares.GiveUp(nextOrdinal: NextOrdinal);
+        return segment.LastSequenceNr;
     }
 
     /// <summary>Reads the events in an inclusive range of sequence numbers in order, skipping deleted events.</summary>
@@ -330,7 +353,11 @@ internal sealed class SegmentedLog : IDisposable
         if (_segments.Count > 0)
         {
             _segments[^1].Recover();
+            _mustRoll |= _segments[^1].Header.IsReused;
         }
+
+        // An erasure may have sealed the segments before the restart.
+        DeleteSpareFiles();
     }
 
     private void Add(string path, bool isLast, ArrayBufferWriter<byte> buffer)
@@ -341,11 +368,17 @@ internal sealed class SegmentedLog : IDisposable
             throw JournalDamage.Error($"{_directory} is missing {Segment.NameOf(_segments[^1].Ordinal + 1)}");
         }
 
-        var segment = Segment.Open(_fileSystem, path, ordinal, isLast, _isReadOnly, buffer);
+        var segment = Segment.Open(_fileSystem, path, isLast, _isReadOnly, buffer);
         _segments.Add(segment);
         if (segment.Header.PersistenceId != _persistenceId)
         {
             throw new InvalidDataException($"{path} belongs to {segment.Header.PersistenceId} and not to {_persistenceId}");
+        }
+
+        // A disk that has lost the new header of a reused file shows the old segment, whose events would supersede later ones.
+        if (segment.Ordinal != ordinal)
+        {
+            throw JournalDamage.Error($"{path} has the content of {Segment.NameOf(segment.Ordinal)}: it is damaged or renamed");
         }
 
         var first = segment.Header.FirstSequenceNr;
@@ -366,7 +399,7 @@ internal sealed class SegmentedLog : IDisposable
         var record = _buffer.GetSpan(header.TotalLength)[..header.TotalLength];
         body.Metadata.Span.CopyTo(record[RecordHeader.Size..]);
         body.Event.Span.CopyTo(record[(RecordHeader.Size + body.Metadata.Length)..]);
-        header.WriteTo(record);
+        header.WriteTo(record, IsRollDue ? NextOrdinal : _segments[^1].Ordinal);
         _buffer.Advance(header.TotalLength);
     }
 
@@ -374,13 +407,13 @@ internal sealed class SegmentedLog : IDisposable
     {
         try
         {
-            if (_segments.Count == 0 || _mustRoll || _segments[^1].End >= _segmentSize)
+            if (IsRollDue)
             {
                 Roll();
             }
 
             _segments[^1].Append(
-                _buffer.WrittenSpan,
+                _buffer,
                 System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_offsets),
                 lastSequenceNr,
                 deletedTo);
@@ -397,9 +430,24 @@ internal sealed class SegmentedLog : IDisposable
 
     private void Roll()
     {
-        var ordinal = _segments.Count == 0 ? 1 : _segments[^1].Ordinal + 1;
-        var header = new SegmentHeader(_persistenceId, LastSequenceNr + 1, DeletedTo);
-        _segments.Add(Segment.Create(_fileSystem, _directory, ordinal, header));
+        if (_unfinished is not null)
+        {
+            _fileSystem.Delete(_unfinished);
+        }
+
+        var header = new SegmentHeader(_persistenceId, NextOrdinal, LastSequenceNr + 1, DeletedTo);
+        var path = Path.Combine(_directory, Segment.NameOf(header.Ordinal));
+        if (!_fileSystem.FileExists(path) && _spares.Take() is { } spare)
+        {
+            _unfinished = path;
+            _segments.Add(Segment.Reuse(_fileSystem, spare, path, header));
+        }
+        else
+        {
+            _segments.Add(Segment.Create(_fileSystem, _directory, header));
+        }
+
+        _unfinished = null;
         Watch(_segments[^1]);
         _mustRoll = false;
     }

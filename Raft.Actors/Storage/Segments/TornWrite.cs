@@ -6,7 +6,8 @@ namespace Raft.Actors.Storage.Segments;
 /// <summary>
 /// Distinguishes a torn write, which was never acknowledged, from corruption. A disk writes whole sectors, and unwritten
 /// sectors read as zeros or lie beyond the end of the file, so a torn write is missing at least one sector. An invalid record
-/// with no missing sector was corrupted later, and may have been acknowledged.
+/// with no missing sector was corrupted later, and may have been acknowledged. In a <see cref="ReusedFile"/>, the caller zeroes
+/// the unwritten sectors first.
 /// </summary>
 internal static class TornWrite
 {
@@ -17,7 +18,8 @@ internal static class TornWrite
     /// <param name="file">The whole content of the segment.</param>
     /// <param name="end">The offset after the last intact record.</param>
     /// <param name="last">The sequence number of the last intact event.</param>
-    public static bool IsPossible(ReadOnlySpan<byte> file, int end, long last)
+    /// <param name="ordinal">The segment's ordinal.</param>
+    public static bool IsPossible(ReadOnlySpan<byte> file, int end, long last, long ordinal)
     {
         var tail = file[end..];
         var used = tail.LastIndexOfAnyExcept((byte)0) + 1;
@@ -35,7 +37,7 @@ internal static class TornWrite
 
         return RecordHeader.TryRead(tail, out var header)
             && (header.Kind == SegmentRecordKind.Event ? header.SequenceNr == last + 1 : header.SequenceNr <= last)
-            && !IsIntactExceptForLength(tail[..Math.Min(used + SectorBytes, tail.Length)])
+            && !IsIntactExceptForLength(tail[..Math.Min(used + SectorBytes, tail.Length)], ordinal)
             && HasMissingSector(file, end, header.TotalLength);
     }
 
@@ -62,10 +64,10 @@ internal static class TornWrite
 
     // The checksum excludes the length field. If it matches for some length, the record was written completely and only its
     // length is corrupt.
-    private static bool IsIntactExceptForLength(ReadOnlySpan<byte> tail)
+    private static bool IsIntactExceptForLength(ReadOnlySpan<byte> tail, long ordinal)
     {
         var expected = BinaryPrimitives.ReadUInt32LittleEndian(tail[4..]);
-        var checksum = Crc32C.Of(tail[8..RecordHeader.Size]);
+        var checksum = RecordHeader.Checksum(tail[..RecordHeader.Size], ordinal);
         for (var length = RecordHeader.Size; checksum != expected; length++)
         {
             if (length == tail.Length)

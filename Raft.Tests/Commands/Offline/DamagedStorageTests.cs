@@ -91,7 +91,7 @@ public sealed class DamagedStorageTests : IDisposable
             "the first file is gone" => stored.Files.Remove(segments[0]),
             "a file between is gone" => stored.Files.Remove(segments[1]),
             "all files but the mark are gone" => stored.Files.RemoveRange(segments),
-            "another server's file" => With(stored, segments[^1], new SegmentHeader("raft/kv/n2", 1, 0).Encode()),
+            "another server's file" => With(stored, segments[^1], new SegmentHeader("raft/kv/n2", 1, 1, 0).Encode()),
             "a copy" => With(stored, "origin", "origin 1999-01-01T00:00:00.000000000Z\n"u8.ToArray()),
             _ => throw new ArgumentOutOfRangeException(nameof(damage)),
         });

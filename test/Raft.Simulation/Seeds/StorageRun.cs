@@ -22,6 +22,7 @@ internal sealed class StorageRun
     private readonly double _faultRate;
     private readonly double _errorShare;
     private bool _isAfterFault;
+    private int _syncsUntilCrash;
     private int _steps;
     private int _stepsDone;
 
@@ -41,6 +42,8 @@ internal sealed class StorageRun
             (_journal.Read, 2),
             (_journal.TakeSnapshot, _random.Pick(1, 4)),
             (_journal.Compact, _random.Pick(1, 4)),
+            (StrikeReusedSegment, _random.Pick(0, 1, 4)),
+            (_journal.RunShortOfDisk, _random.Pick(0, 0, 1)),
             (_journal.Erase, _random.Pick(0, 1)),
             (_journal.Scrub, _random.Pick(0, 2)),
             (_journal.DamageSegment, damageWeight),
@@ -110,6 +113,38 @@ internal sealed class StorageRun
         }
     }
 
+    /// <summary>Reuses a segment's file, and often aims a fault at it, which the random faults would rarely hit.</summary>
+    private void StrikeReusedSegment()
+    {
+        var isReused = false;
+        if (_random.Chance(0.3))
+        {
+            isReused = _journal.Churn();
+        }
+        else
+        {
+            _server.FileSystem.WithoutFaults(() => isReused = _journal.Churn());
+        }
+
+        if (isReused)
+        {
+            _server.Count("segment reused");
+            _random.Pick<Action>(_journal.AppendEntries, Crash, TearWrite, TearWrite, DamageAndCrash, _journal.LoseReuse)();
+        }
+
+        void TearWrite()
+        {
+            _syncsUntilCrash = _random.Pick(1, 1, 2);
+            _journal.AppendEntries();
+        }
+
+        void DamageAndCrash()
+        {
+            _journal.DamageSegment();
+            Crash();
+        }
+    }
+
     private void Recover()
     {
         _journal.IsRecovered = false;
@@ -154,6 +189,11 @@ internal sealed class StorageRun
     private FileFault ChooseFault(FileOperation operation, string path)
     {
         _server.Record($"  {operation} {Path.GetFileName(path)}");
+
+        if (operation == FileOperation.Sync && _syncsUntilCrash > 0 && --_syncsUntilCrash == 0)
+        {
+            return FileFault.Crash;
+        }
 
         // Faults come in bursts, because most bugs need a second fault before the first one's traces are synced.
         if (!_random.Chance(_isAfterFault ? 0.06 : _faultRate))

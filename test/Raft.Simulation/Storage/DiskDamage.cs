@@ -11,6 +11,8 @@ internal sealed class DiskDamage(StorageServer server)
     /// <summary>The journal's files, oldest first.</summary>
     public string[] Segments => [.. _fileSystem.GetFiles(StorageServer.Directory, Segment.Pattern).Order(StringComparer.Ordinal)];
 
+    public string[] Spares => _fileSystem.GetFiles(StorageServer.Directory, SpareFiles.Pattern);
+
     public bool IsJournalDamaged => Segments.Any(path => _fileSystem.FindFile(path)!.DamagedAt is not null);
 
     public void FlipBitInChunk()
@@ -31,39 +33,62 @@ internal sealed class DiskDamage(StorageServer server)
         }
 
         var bytes = _fileSystem.ReadAllBytes(path);
-        if (Pick(PartsOf(bytes)) is { } part)
+        byte[] unmasked = [.. bytes];
+        if (Pick(UnmaskParts(unmasked)) is { } part)
         {
             var offset = FlipBit(bytes, part.Start, part.End);
-            if (part.Kind != SegmentRecordKind.Event || !HasEmptySector(bytes, part))
+            unmasked[offset] ^= (byte)(bytes[offset] ^ _fileSystem.ReadAllBytes(path)[offset]);
+            if (part.Kind != SegmentRecordKind.Event || !HasEmptySector(unmasked, part))
             {
-                Corrupt("bit rot in a segment", path, bytes.AsSpan(offset, 1), offset);
+                var name = IsReused(path) ? "bit rot in a reused segment" : "bit rot in a segment";
+                Corrupt(name, path, bytes.AsSpan(offset, 1), offset);
             }
         }
     }
 
-    /// <summary>Zeroes the last records, like a disk that ignored a sync. Only the confirmed mark can reveal that.</summary>
-    public void LoseTail()
+    public bool IsReused(string path) => _fileSystem.FindFile(path)!.OldContent.Length > 0;
+
+    /// <summary>Puts a reused segment's old content back, like a disk that ignored all writes to it.</summary>
+    public void LoseReuse()
     {
-        if (Segments is [.., var path] && CanDamage(path)
-            && PartsOf(_fileSystem.ReadAllBytes(path)) is [_, .. var records]
-            && Pick(records) is { } first)
+        if (Pick(Array.FindAll(Segments, IsReused)) is { } path && CanDamage(path))
         {
-            Corrupt("lost tail", path, new byte[records[^1].End - first.Start], first.Start);
+            Corrupt("lost reuse", path, _fileSystem.FindFile(path)!.OldContent, 0);
         }
     }
 
-    /// <summary>Lists a segment's header and its intact records.</summary>
-    private static Part[] PartsOf(byte[] bytes)
+    /// <summary>Undoes the last records, like a disk that ignored a sync. Only the confirmed mark can reveal that.</summary>
+    public void LoseTail()
     {
-        if (SegmentHeader.TryDecode(bytes, out var position) is null)
+        if (Segments is [.., var path] && CanDamage(path)
+            && UnmaskParts(_fileSystem.ReadAllBytes(path)) is [_, .. var records]
+            && Pick(records) is { } first)
+        {
+            // A reused file had padding up to the end of that sector, and then its old content.
+            var header = SegmentHeader.TryDecode(_fileSystem.ReadAllBytes(path))!;
+            byte[] before = [.. _fileSystem.FindFile(path)!.OldContent];
+            Array.Resize(ref before, records[^1].End + ReusedFile.PaddingAfter(records[^1].End));
+            var padding = before.AsSpan(first.Start, ReusedFile.PaddingAfter(first.Start));
+            padding.Clear();
+            header.ToggleMask(padding, first.Start);
+            var end = header.IsReused ? before.Length : records[^1].End;
+            Corrupt("lost tail", path, before.AsSpan(first.Start..end), first.Start);
+        }
+    }
+
+    /// <summary>Unmasks a segment, and lists its header and its intact records.</summary>
+    private static Part[] UnmaskParts(byte[] bytes)
+    {
+        if (Segment.Unmask(bytes) is not { } header)
         {
             return [];
         }
 
-        List<Part> parts = [new(0, position, Kind: null)];
+        List<Part> parts = [new(0, SegmentHeader.LengthFor(header.PersistenceId), Kind: null)];
+        var position = header.RecordsStart;
         while (RecordHeader.TryRead(bytes.AsSpan(position), out var record)
             && record.TotalLength <= bytes.Length - position
-            && RecordHeader.IsIntact(bytes.AsSpan(position, record.TotalLength)))
+            && RecordHeader.IsIntact(bytes.AsSpan(position, record.TotalLength), header.Ordinal))
         {
             parts.Add(new(position, position + record.TotalLength, record.Kind));
             position += record.TotalLength;

@@ -90,8 +90,10 @@ internal sealed class JournalWorkload(StorageServer server)
     {
         AppendEntries();
         var segments = _damage.Segments;
+        var files = FindJournalFiles();
         server.Ask<SegmentSealed>(server.Journal, new SealSegment(Path: null));
         Replace(segments);
+        Require(!FindJournalFiles().Intersect(files).Any(), "a file with erased data was kept, as a spare file or a segment");
         server.Count("erasure");
     }
 
@@ -122,6 +124,39 @@ internal sealed class JournalWorkload(StorageServer server)
         _damage.FlipBitInSegment();
     }
 
+    /// <summary>Writes and compacts without a pause, because a restart reuses none of the files that it finds.</summary>
+    /// <returns>Whether the newest segment is then in a reused file.</returns>
+    public bool Churn()
+    {
+        for (var round = server.Random.Pick(1, 2, 4); round > 0; round--)
+        {
+            for (var writes = server.Random.Pick(1, 3, 3, 14); writes > 0; writes--)
+            {
+                AppendEntries();
+            }
+
+            TakeSnapshot(_model.LastIndex);
+            DeleteTo(_model.CoveredTo);
+        }
+
+        AppendEntries();
+        return _damage.IsReused(_damage.Segments[^1]);
+    }
+
+    public void RunShortOfDisk()
+    {
+        _fileSystem.WithoutFaults(() => server.Send(server.Journal, DeleteSpareFiles.Instance));
+        Require(_damage.Spares.Length == 0, "spare files were kept, although the disk runs short");
+    }
+
+    /// <summary>The process dies first, so that the confirmed mark may not reveal the loss.</summary>
+    public void LoseReuse()
+    {
+        _model.ForgetDeletions();
+        server.Kill();
+        _damage.LoseReuse();
+    }
+
     public void LoseTailAfterShutdown()
     {
         _model.ForgetDeletions();
@@ -140,6 +175,9 @@ internal sealed class JournalWorkload(StorageServer server)
             return false;
         }
     }
+
+    private SimulatedFile[] FindJournalFiles() =>
+        [.. _damage.Segments.Concat(_damage.Spares).Select(path => _fileSystem.FindFile(path)!)];
 
     private IJournalEvent DrawEntry(int index)
     {
@@ -165,6 +203,7 @@ internal sealed class JournalWorkload(StorageServer server)
         server.Record($"delete events up to {sequenceNr}");
         var request = new DeleteMessagesTo(StorageServer.PersistenceId, sequenceNr, server.Client);
         _model.Delete(sequenceNr, () => server.Ask<DeleteMessagesSuccess>(server.Journal, request));
+        Require(_damage.Spares.Length <= SpareFiles.MaxCount, "the spare files are not bounded");
     }
 
     private void TakeSnapshot(long index)

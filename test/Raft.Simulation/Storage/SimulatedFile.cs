@@ -19,6 +19,9 @@ internal sealed class SimulatedFile(SeededRandom random)
     /// <summary>The offset at which <see cref="Corrupt"/> changed the file; null if the file is intact.</summary>
     public long? DamagedAt { get; private set; }
 
+    /// <summary>The content that the file had when it last became a spare file; empty if it never did.</summary>
+    public byte[] OldContent { get; private set; } = [];
+
     /// <summary>Whether a power loss would leave the file unchanged.</summary>
     public bool IsDurable => Length == _lengthOnDisk && HashOf(_cache) == HashOf(_disk);
 
@@ -115,6 +118,14 @@ internal sealed class SimulatedFile(SeededRandom random)
         Write(bytes, offset);
         Sync();
         DamagedAt = offset;
+    }
+
+    /// <summary>Records the content of a spare file. Damage to it no longer matters.</summary>
+    public void OnRetired()
+    {
+        OldContent = new byte[Length];
+        Read(OldContent, 0);
+        DamagedAt = null;
     }
 
     private void WriteBack(double probability)

@@ -1,5 +1,6 @@
 using System.IO.Enumeration;
 using Raft.Actors.Storage.Files;
+using Raft.Actors.Storage.Segments;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Storage;
@@ -143,6 +144,10 @@ internal sealed class SimulatedFileSystem(SeededRandom random) : IFileSystem
         }
 
         Apply(FileOperation.Move, from, new Change(Find(from) ?? GetFile(from), EntryOf(from), EntryOf(to)));
+        if (Path.GetExtension(to) == Path.GetExtension(SpareFiles.Pattern))
+        {
+            GetFile(to).OnRetired();
+        }
     }
 
     public void Delete(string path)

@@ -345,7 +345,7 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "one", "two, which the disk said it had not taken");
         }
 
-        using (var segment = Segment.Create(LocalFileSystem.Instance, Files, 2, new SegmentHeader(PersistenceId, 2, 0)))
+        using (var segment = Segment.Create(LocalFileSystem.Instance, Files, new SegmentHeader(PersistenceId, 2, 2, 0)))
         {
             Assert.Equal(1, segment.LastSequenceNr);
         }

@@ -1,0 +1,127 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Numerics;
+using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Storage.Files;
+
+namespace Raft.Actors.Storage.Segments;
+
+/// <summary>
+/// The layout of a segment that overwrites an old file. Recovery recognizes a torn write by a sector that was never written
+/// (<see cref="TornWrite"/>). In a new file such a sector has zeros, but here it has old data. So a table after the header has
+/// the fingerprint of each old sector, and recovery reads a sector that still matches it as zeros.
+/// </summary>
+/// <remarks>
+/// A written sector must not match by accident, as it would if an application stored the same value over and over. So the
+/// records are XORed with a mask that differs for each segment. This is no encryption.
+/// </remarks>
+internal static class ReusedFile
+{
+    private const int SectorBytes = TornWrite.SectorBytes;
+    private const int FingerprintBytes = sizeof(uint);
+    private const int ReadBytes = 64 * 1024;
+
+    // An odd factor gives each ordinal its own mask. This one, 2^64 over the golden ratio, changes every byte.
+    private const ulong MaskFactor = 0x9E3779B97F4A7C15;
+
+    /// <summary>Returns the offset of the first record, which begins a sector.</summary>
+    public static int RecordsStart(int headerBytes, int oldSectors) =>
+        (headerBytes + (oldSectors * FingerprintBytes) + SectorBytes - 1) / SectorBytes * SectorBytes;
+
+    /// <summary>Durably turns an old file into a segment without records, and returns its header.</summary>
+    public static SegmentHeader Format(IFile file, SegmentHeader header)
+    {
+        var sectors = (int)(file.Length / SectorBytes);
+        if (file.Length % SectorBytes != 0)
+        {
+            file.Truncate((long)sectors * SectorBytes);
+        }
+
+        header = header with { OldSectors = sectors };
+        var encoded = header.Encode();
+        var start = new ArrayBufferWriter<byte>(header.RecordsStart + SectorBytes);
+        start.Write(encoded);
+        WriteFingerprints(file, sectors, start);
+        start.Write(new byte[header.RecordsStart - start.WrittenCount]);
+
+        var padding = new byte[SectorBytes];
+        ToggleMask(padding, header.RecordsStart, header.Ordinal);
+        start.Write(padding);
+        file.Write(start.WrittenSpan, 0);
+        file.Sync();
+        return header;
+    }
+
+    /// <summary>
+    /// Returns how many zeros follow a write that ends at an offset. They fill the sector in which the next write begins, which
+    /// then shows the end of the records as a new file does.
+    /// </summary>
+    public static int PaddingAfter(long end) => SectorBytes - (int)(end % SectorBytes);
+
+    /// <summary>Masks bytes that belong at an offset of a segment, or unmasks them.</summary>
+    public static void ToggleMask(Span<byte> bytes, long offset, long ordinal)
+    {
+        var mask = BitOperations.RotateRight((ulong)ordinal * MaskFactor, (int)(offset % sizeof(ulong)) * 8);
+        Span<byte> pattern = stackalloc byte[Vector<byte>.Count];
+        for (var i = 0; i < pattern.Length; i += sizeof(ulong))
+        {
+            BinaryPrimitives.WriteUInt64LittleEndian(pattern[i..], mask);
+        }
+
+        var vector = new Vector<byte>(pattern);
+        for (; bytes.Length >= Vector<byte>.Count; bytes = bytes[Vector<byte>.Count..])
+        {
+            (new Vector<byte>(bytes) ^ vector).CopyTo(bytes);
+        }
+
+        for (var i = 0; i < bytes.Length; i++)
+        {
+            bytes[i] ^= pattern[i];
+        }
+    }
+
+    /// <summary>Zeroes the sectors that this segment has never written, from an offset on.</summary>
+    /// <param name="file">The whole segment, with its records unmasked.</param>
+    /// <param name="header">Its header.</param>
+    /// <param name="end">The offset after the last intact record.</param>
+    /// <remarks>The table needs no checksum: a damaged fingerprint can only make a torn write look like damage.</remarks>
+    public static void ClearUnwritten(Span<byte> file, SegmentHeader header, int end)
+    {
+        var table = file[SegmentHeader.LengthFor(header.PersistenceId)..];
+        Span<byte> stored = stackalloc byte[SectorBytes];
+        for (var sector = (end + SectorBytes - 1) / SectorBytes; sector < file.Length / SectorBytes; sector++)
+        {
+            var unmasked = file.Slice(sector * SectorBytes, SectorBytes);
+            unmasked.CopyTo(stored);
+            ToggleMask(stored, sector * SectorBytes, header.Ordinal);
+            var isOld = sector < header.OldSectors
+                && Crc32C.Of(stored) == BinaryPrimitives.ReadUInt32LittleEndian(table[(sector * FingerprintBytes)..]);
+
+            // Beyond the old file's end, an unwritten sector has zeros.
+            if (isOld || !stored.ContainsAnyExcept((byte)0))
+            {
+                unmasked.Clear();
+            }
+        }
+    }
+
+    private static void WriteFingerprints(IFile file, int sectors, ArrayBufferWriter<byte> table)
+    {
+        var buffer = new byte[ReadBytes];
+        var length = (long)sectors * SectorBytes;
+        for (var offset = 0L; offset < length; offset += ReadBytes)
+        {
+            var old = buffer.AsSpan(0, (int)Math.Min(ReadBytes, length - offset));
+            if (file.Read(old, offset) != old.Length)
+            {
+                throw new EndOfStreamException($"a spare segment file ends before byte {length}");
+            }
+
+            for (; !old.IsEmpty; old = old[SectorBytes..])
+            {
+                BinaryPrimitives.WriteUInt32LittleEndian(table.GetSpan(FingerprintBytes), Crc32C.Of(old[..SectorBytes]));
+                table.Advance(FingerprintBytes);
+            }
+        }
+    }
+}
