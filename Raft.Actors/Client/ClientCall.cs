@@ -36,7 +36,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public OverloadPolicy OnOverload { get; init; }
 
     /// <summary>Whether the request can safely be sent more than once.</summary>
-    public bool IsSafeToResend => mode != SendMode.Plain || _rules.IsIdempotent;
+    public bool IsSafeToResend => mode != SendMode.Sessionless || _rules.IsIdempotent;
 
     /// <summary>Whether the request is sent to the leader first.</summary>
     public bool IsForLeader => _rules.ServedBy != ServedBy.AnyServer;
@@ -273,7 +273,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 internal enum SendMode
 {
     /// <summary>Sent without a session, subject to the limit on requests in flight.</summary>
-    Plain,
+    Sessionless,
 
     /// <summary>Sent in the client's session, once the session can retain another result.</summary>
     InSession,

@@ -180,7 +180,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         { IsIdempotent: true } or { Request: ReadChanges } => SendMode.Immediate,
         { Request: Apply { Session: null } } => SendMode.InSession,
-        _ => SendMode.Plain,
+        _ => SendMode.Sessionless,
     };
 
     /// <summary>Creates a call for a request and sends or queues it.</summary>
@@ -225,10 +225,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case SendMode.InSession:
                 RetryCommand(call, TimeSpan.Zero);
                 break;
-            case SendMode.Plain when call.Attempts == 0 && _inFlight >= MaxInFlight:
+            case SendMode.Sessionless when call.Attempts == 0 && _inFlight >= MaxInFlight:
                 Enqueue(call, _queued);
                 break;
-            case SendMode.Plain when call.Attempts == 0:
+            case SendMode.Sessionless when call.Attempts == 0:
                 _inFlight++;
                 SendAttempt(call);
                 break;
@@ -454,7 +454,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         _calls.Remove(call);
         _waitingForSession.Remove(call);
-        _inFlight -= call.Mode == SendMode.Plain && !_queued.Remove(call) ? 1 : 0;
+        _inFlight -= call.Mode == SendMode.Sessionless && !_queued.Remove(call) ? 1 : 0;
         call.ReplyTo!.Close();
         call.ReplyTo = null;
         if (call.Session is not null)

@@ -10,10 +10,10 @@ namespace Raft.Host.Settings;
 /// <param name="IsSecure">Whether the endpoint uses TLS.</param>
 internal sealed record HttpEndpoint(IPAddress? Address, int Port, bool IsSecure = false)
 {
-    private const string Plain = "http://";
+    private const string Insecure = "http://";
     private const string Secure = "https://";
 
-    private string Scheme => IsSecure ? Secure : Plain;
+    private string Scheme => IsSecure ? Secure : Insecure;
 
     /// <summary>
     /// Parses <c>http://address:port</c> or <c>https://address:port</c>, where the address is an IP address, localhost or *.
@@ -22,12 +22,12 @@ internal sealed record HttpEndpoint(IPAddress? Address, int Port, bool IsSecure 
     {
         endpoint = null;
         var isSecure = text.StartsWith(Secure, StringComparison.OrdinalIgnoreCase);
-        if (!isSecure && !text.StartsWith(Plain, StringComparison.OrdinalIgnoreCase))
+        if (!isSecure && !text.StartsWith(Insecure, StringComparison.OrdinalIgnoreCase))
         {
             return false;
         }
 
-        var authority = text[(isSecure ? Secure : Plain).Length..].TrimEnd('/');
+        var authority = text[(isSecure ? Secure : Insecure).Length..].TrimEnd('/');
         var colon = authority.LastIndexOf(':');
         if (colon <= 0
             || !int.TryParse(authority[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port)

@@ -55,7 +55,7 @@ public sealed class AkkaBoundaryTests
         var ports = HostGroup.FreePorts(3);
         var addresses = ports.Select(static port => $"akka.tcp://raft@127.0.0.1:{port}").ToArray();
         var servers = string.Join(", ", addresses.Select(static (address, id) => $"{{ id = {id}, address = \"{address}\" }}"));
-        var plain = string.Join('\n', RepositoryFiles.Lines("hocon/plain-akka.conf"));
+        var plain = string.Join('\n', RepositoryFiles.Lines("hocon/standard-akka.conf"));
         var systems = ports.Select(Create).ToArray();
         try
         {

@@ -20,7 +20,7 @@ public sealed class HyperionPayloadTests
     {
         var value = PayloadSamples.Objects[name];
         var encoded = Codec.Encode(value);
-        Assert.Equal(PlainValues.Write(value, Codec.MaxBytes) is null, encoded.Format == PayloadFormat.Hyperion);
+        Assert.Equal(PrimitiveValues.Write(value, Codec.MaxBytes) is null, encoded.Format == PayloadFormat.Hyperion);
         var decoded = Codec.Decode(encoded);
         Assert.Equal(value.GetType(), decoded!.GetType());
         Assert.Equal(Dump.Of(value), Dump.Of(decoded));

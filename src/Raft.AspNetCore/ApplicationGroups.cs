@@ -140,9 +140,9 @@ internal sealed class ApplicationGroups
     {
         var runtime = RuntimeOf(_services);
         var group = GroupOf(context);
-        var hasPlainKeys = group.Server.StateMachineType() == typeof(KeyValueStateMachine)
+        var hasRawKeys = group.Server.StateMachineType() == typeof(KeyValueStateMachine)
             && runtime?.Builder.Groups.Any(one => runtime.Builder.DictionariesOf(one.Name).Any()) != true;
-        return hasPlainKeys ? QuotaEndpoints.OfGroup(group.Gateway, _settings) : QuotaEndpoints.OfDictionary(context, runtime);
+        return hasRawKeys ? QuotaEndpoints.OfGroup(group.Gateway, _settings) : QuotaEndpoints.OfDictionary(context, runtime);
     }
 
     /// <summary>

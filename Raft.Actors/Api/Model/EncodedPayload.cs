@@ -7,7 +7,7 @@ internal enum PayloadFormat : byte
     Bytes = 0,
 
     /// <summary>A string, a number or a boolean.</summary>
-    Plain = 1,
+    Primitive = 1,
 
     /// <summary>No value (a null result).</summary>
     Null = 2,

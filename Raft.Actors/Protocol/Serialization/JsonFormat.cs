@@ -125,12 +125,12 @@ internal sealed class JsonFormat : IObjectFormat
         try
         {
             // Reading back costs several times as much as writing, and is wasted on an object that is too large.
-            var plain = Contract.FindPlainCodec(type?.Type ?? throw PayloadException.NotListed(actual));
-            var plainJson = plain?.TryWrite(value);
-            var json = plainJson ?? Contract.Write(value, type.Type);
+            var direct = Contract.FindDirectCodec(type?.Type ?? throw PayloadException.NotListed(actual));
+            var directJson = direct?.TryWrite(value);
+            var json = directJson ?? Contract.Write(value, type.Type);
             type.RequireFits(json, maxBytes);
-            var plainCopy = plainJson is null ? null : plain!.TryReadBack(json);
-            var copy = plainCopy ?? Contract.Verify(value, type.Type, json, isResult);
+            var directCopy = directJson is null ? null : direct!.TryReadBack(json);
+            var copy = directCopy ?? Contract.Verify(value, type.Type, json, isResult);
             var isFullyKnown = !isResult && JsonUsage.FindUnreadable(json, type.Shape) is null;
             var suffix = isResult ? null : FindRequestSchema(type.Type)?.Suffix;
             return (type.ToPayload(json, maxBytes, suffix), copy, isFullyKnown);

@@ -11,7 +11,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// listed in <c>raft.types</c>. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Numbers, strings and booleans (<see cref="PlainValues"/>) are always allowed. Objects are serialized as JSON or by the
+/// Numbers, strings and booleans (<see cref="PrimitiveValues"/>) are always allowed. Objects are serialized as JSON or by the
 /// Raft.Hyperion package. An abstract type stands for the concrete types of its assembly that derive from it. Cycles are not
 /// supported.
 /// </remarks>
@@ -165,8 +165,8 @@ internal sealed class PayloadCodec
         byte[] bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
         ReadOnlyMemory<byte> bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
         Memory<byte> bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
-        _ => PlainValues.Write(value, MaxBytes) is { } plain
-            ? new EncodedPayload(PayloadFormat.Plain, plain)
+        _ => PrimitiveValues.Write(value, MaxBytes) is { } primitive
+            ? new EncodedPayload(PayloadFormat.Primitive, primitive)
             : new EncodedPayload(_formats[0].Name, _formats[0].Format.Write(value, MaxBytes)),
     };
 
@@ -245,7 +245,7 @@ internal sealed class PayloadCodec
     {
         PayloadFormat.Null => null,
         PayloadFormat.Bytes => payload.Bytes,
-        PayloadFormat.Plain => PlainValues.Read(payload.Bytes.Span),
+        PayloadFormat.Primitive => PrimitiveValues.Read(payload.Bytes.Span),
         PayloadFormat.Json or PayloadFormat.Hyperion => FindReader(payload)?.Read(payload.Bytes) ?? throw new PayloadException(
             $"the object is serialized as {payload.Format}; add that format to raft.object-formats on every server and client"),
         _ => throw new PayloadException($"the payload format {(byte)payload.Format} is unknown"),

@@ -11,7 +11,7 @@ internal static class PayloadText
     public static string? Of(EncodedPayload payload) => payload.Format switch
     {
         PayloadFormat.Json => Encoding.UTF8.GetString(payload.Bytes.Span),
-        PayloadFormat.Plain => Convert.ToString(PlainValues.Read(payload.Bytes.Span), CultureInfo.InvariantCulture),
+        PayloadFormat.Primitive => Convert.ToString(PrimitiveValues.Read(payload.Bytes.Span), CultureInfo.InvariantCulture),
         _ => null,
     };
 }

@@ -19,7 +19,7 @@ internal sealed record ValueFormat(PackValue Write, UnpackValue Read)
     /// <summary>The maximum length of a list. The longest is that of a server's types.</summary>
     public const int MaxItems = Capabilities.MaxTypes;
 
-    private static readonly Dictionary<Type, ValueFormat> Plain = new()
+    private static readonly Dictionary<Type, ValueFormat> Ordinary = new()
     {
         [typeof(bool)] = new((ref w, v) => w.Write((bool)v), (ref r) => r.ReadBoolean()),
         [typeof(byte)] = new((ref w, v) => w.Write((byte)v), (ref r) => r.ReadByte()),
@@ -53,7 +53,7 @@ internal sealed record ValueFormat(PackValue Write, UnpackValue Read)
     public static ValueFormat Of(Type type, bool isSigned = false)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
-        if ((isSigned ? Signed : Plain).TryGetValue(type, out var format))
+        if ((isSigned ? Signed : Ordinary).TryGetValue(type, out var format))
         {
             return format;
         }

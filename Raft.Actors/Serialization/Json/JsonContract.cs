@@ -39,7 +39,7 @@ internal sealed class JsonContract
     private static readonly ConcurrentBag<JsonContract> Contracts = [];
 
     private readonly ConcurrentDictionary<Type, JsonShape> _shapes = [];
-    private readonly ConcurrentDictionary<Type, PlainCodec?> _plainCodecs = [];
+    private readonly ConcurrentDictionary<Type, DirectCodec?> _directCodecs = [];
     private readonly JsonSerializerOptions _options;
     private readonly Type? _root;
 
@@ -77,7 +77,7 @@ internal sealed class JsonContract
         foreach (var contract in Contracts)
         {
             contract._shapes.Clear();
-            contract._plainCodecs.Clear();
+            contract._directCodecs.Clear();
         }
     }
 
@@ -154,8 +154,8 @@ internal sealed class JsonContract
         _shapes.GetOrAdd(type, static (type, contract) => JsonShape.Build(contract.GetTypeInfo(type), []), this);
 
     /// <summary>Returns the fast path for a type; null if it has none.</summary>
-    public PlainCodec? FindPlainCodec(Type type) =>
-        _plainCodecs.GetOrAdd(type, static (type, contract) => PlainTypes.CreateCodec(contract.GetTypeInfo(type)), this);
+    public DirectCodec? FindDirectCodec(Type type) =>
+        _directCodecs.GetOrAdd(type, static (type, contract) => DirectTypes.CreateCodec(contract.GetTypeInfo(type)), this);
 
     /// <summary>Returns whether a copy behaves as a value does.</summary>
     public bool IsKeptIn(object value, object copy, Type type) =>

@@ -128,7 +128,7 @@ public sealed class KnownServersTests
         Assert.Equal(Contacts[0], Assert.Single(_servers.Current));
     }
 
-    private static ClientCall Call(IRaftRequest request) => new(1, request, SendMode.Plain, null, TimeSpan.FromSeconds(1));
+    private static ClientCall Call(IRaftRequest request) => new(1, request, SendMode.Sessionless, null, TimeSpan.FromSeconds(1));
 
     private static PathOnlyActorRef At(string path) => new(ActorPath.Parse(path));
 

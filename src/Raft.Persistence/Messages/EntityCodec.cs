@@ -170,11 +170,11 @@ internal static class EntityCodec
     // A wrapper cannot contain another wrapper, so no input causes recursion.
     private static EntityQuery ReadQuery(ref WireReader reader) => reader.Byte() switch
     {
-        40 => new ReadVersioned(ReadPlainQuery(reader.Byte(), ref reader)),
-        var kind => ReadPlainQuery(kind, ref reader),
+        40 => new ReadVersioned(ReadUnversionedQuery(reader.Byte(), ref reader)),
+        var kind => ReadUnversionedQuery(kind, ref reader),
     };
 
-    private static EntityQuery ReadPlainQuery(byte kind, ref WireReader reader) => kind switch
+    private static EntityQuery ReadUnversionedQuery(byte kind, ref WireReader reader) => kind switch
     {
         32 => new ReadEntity(reader.Text()),
         33 => new ReadHistory(reader.Text(), reader.Signed(), reader.Signed(), reader.Signed(), reader.Int()),
@@ -275,11 +275,11 @@ internal static class EntityCodec
     private static EntityResult ReadResultBody(ref WireReader reader) => reader.Byte() switch
     {
         78 =>
-            new VersionedResult(new(reader.Index(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
-        var kind => ReadPlainResult(kind, ref reader),
+            new VersionedResult(new(reader.Index(), reader.Index(), reader.Index()), ReadUnversionedResult(reader.Byte(), ref reader)),
+        var kind => ReadUnversionedResult(kind, ref reader),
     };
 
-    private static EntityResult ReadPlainResult(byte kind, ref WireReader reader) => kind switch
+    private static EntityResult ReadUnversionedResult(byte kind, ref WireReader reader) => kind switch
     {
         64 => new NotAccepted(reader.Text()),
         65 => new EventsAppended(reader.List(EntityFields.Result)),

@@ -36,7 +36,7 @@ internal sealed class RowCodec
 
     public JsonShape Shape => _contract.ShapeOf(_type);
 
-    public PlainCodec? Plain => _contract.FindPlainCodec(_type);
+    public DirectCodec? Direct => _contract.FindDirectCodec(_type);
 
     /// <summary>Returns the codec of a table's rows.</summary>
     /// <exception cref="NotSupportedException">The type is not plain data, or contains a table.</exception>
@@ -52,18 +52,18 @@ internal sealed class RowCodec
     /// </exception>
     public object Read(ReadOnlySpan<byte> json) => Read(json, out _);
 
-    /// <summary>Decodes a row, and reports whether <see cref="Plain"/> has read it, so that nothing in it is unknown.</summary>
-    public object Read(ReadOnlySpan<byte> json, out bool isPlain)
+    /// <summary>Decodes a row, and reports whether <see cref="Direct"/> has read it, so that nothing in it is unknown.</summary>
+    public object Read(ReadOnlySpan<byte> json, out bool wasReadDirectly)
     {
         try
         {
-            if (Plain?.TryRead(json) is { } plain)
+            if (Direct?.TryRead(json) is { } direct)
             {
-                isPlain = true;
-                return plain;
+                wasReadDirectly = true;
+                return direct;
             }
 
-            isPlain = false;
+            wasReadDirectly = false;
             var value = _contract.Read(json, _type);
             var shape = Shape;
             var reason = JsonUsage.FindUnreadable(json, shape)
@@ -110,10 +110,10 @@ internal sealed class RowCodec
     /// <summary>Encodes a new row, and verifies that reading it returns an equal value.</summary>
     /// <exception cref="RoundTripException">It does not. The message names the member, and the remedy.</exception>
     public byte[] Write(object value, RowMatcher? origins = null) =>
-        KeepUnknown(value, TryWritePlain(value) ?? Verify(value, _contract.Write(value, _type)), stored: null, origins);
+        KeepUnknown(value, TryWriteDirectly(value) ?? Verify(value, _contract.Write(value, _type)), stored: null, origins);
 
     /// <summary>Encodes a value for a comparison or a copy. The result must not be stored.</summary>
-    public byte[] WriteUnverified(object value) => Plain?.TryWrite(value) ?? _contract.Write(value, _type);
+    public byte[] WriteUnverified(object value) => Direct?.TryWrite(value) ?? _contract.Write(value, _type);
 
     /// <summary>Encodes a value that replaces a row, and keeps the row's properties that this release lacks.</summary>
     /// <returns>The new row, or null if the value is what this release reads from the stored one.</returns>
@@ -121,17 +121,17 @@ internal sealed class RowCodec
     /// <exception cref="JsonException">This release cannot read the stored row.</exception>
     public byte[]? Rewrite(object value, ReadOnlySpan<byte> stored, RowMatcher? origins = null, TypeSchema[]? schemas = null)
     {
-        var plainJson = Plain?.TryWrite(value);
-        if (plainJson is not null && stored.SequenceEqual(plainJson))
+        var directJson = Direct?.TryWrite(value);
+        if (directJson is not null && stored.SequenceEqual(directJson))
         {
             return null;
         }
 
-        var previous = Read(stored, out var isPlain);
-        if (plainJson is not null && isPlain && stored.SequenceEqual(Plain!.TryWrite(previous))
-            && Plain.TryReadBack(plainJson) is not null)
+        var previous = Read(stored, out var wasReadDirectly);
+        if (directJson is not null && wasReadDirectly && stored.SequenceEqual(Direct!.TryWrite(previous))
+            && Direct.TryReadBack(directJson) is not null)
         {
-            return KeepUnknown(value, plainJson, stored: null, origins);
+            return KeepUnknown(value, directJson, stored: null, origins);
         }
 
         var json = _contract.Write(value, _type);
@@ -158,19 +158,19 @@ internal sealed class RowCodec
     /// <param name="value">The new value.</param>
     /// <param name="original">The result of <see cref="Remember"/> for the value that was read from the stored row.</param>
     /// <param name="stored">The stored row.</param>
-    /// <param name="isPlain">Whether <see cref="Plain"/> has read that row.</param>
+    /// <param name="wasReadDirectly">Whether <see cref="Direct"/> has read that row.</param>
     /// <returns>The new row, or null if the change is of another kind.</returns>
     /// <exception cref="RoundTripException">The value cannot be stored.</exception>
-    public byte[]? TryUpdate(object value, object original, ReadOnlySpan<byte> stored, bool isPlain = false)
+    public byte[]? TryUpdate(object value, object original, ReadOnlySpan<byte> stored, bool wasReadDirectly = false)
     {
         if (value.GetType() != original.GetType() || !ValueModel.Of(value.GetType()).HasChangedPrimitive(value, original))
         {
             return null;
         }
 
-        if (isPlain && TryWritePlain(value) is { } plainJson)
+        if (wasReadDirectly && TryWriteDirectly(value) is { } directJson)
         {
-            return plainJson;
+            return directJson;
         }
 
         var json = _contract.Write(value, _type);
@@ -182,8 +182,8 @@ internal sealed class RowCodec
 
     private static RowCodec Create((Type Type, bool IsRoot) key) => new(key.Type, key.IsRoot);
 
-    private byte[]? TryWritePlain(object value) =>
-        Plain is { } plain && plain.TryWrite(value) is { } json && plain.TryReadBack(json) is not null ? json : null;
+    private byte[]? TryWriteDirectly(object value) =>
+        Direct is { } direct && direct.TryWrite(value) is { } json && direct.TryReadBack(json) is not null ? json : null;
 
     private RowNode Parse(ReadOnlySpan<byte> json) => new(JsonNode.Parse(json), Shape, _contract);
 

@@ -16,7 +16,7 @@ internal static class KeyComparisons
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
     // The instructions that move or compare values, by their names up to the first dot. None computes.
-    private static readonly HashSet<string> PlainInstructions =
+    private static readonly HashSet<string> HarmlessInstructions =
     [
         "nop", "dup", "pop", "ret", "throw", "ldarg", "ldarga", "ldloc", "ldloca", "stloc", "ldfld", "ldflda", "ldobj", "ldnull",
         "ldtoken", "box", "unbox", "isinst", "castclass", "constrained", "initobj", "br", "brtrue", "brfalse", "beq", "bne",
@@ -24,10 +24,10 @@ internal static class KeyComparisons
     ];
 
     // The results of comparisons, and StringComparison.Ordinal.
-    private static readonly HashSet<OpCode> PlainConstants =
+    private static readonly HashSet<OpCode> HarmlessConstants =
         [OpCodes.Ldc_I4_M1, OpCodes.Ldc_I4_0, OpCodes.Ldc_I4_1, OpCodes.Ldc_I4_4];
 
-    private static readonly HashSet<string> PlainMethods =
+    private static readonly HashSet<string> HarmlessMethods =
     [
         "Equals", "ReferenceEquals", "CompareTo", "Compare", "CompareOrdinal", "op_Equality", "op_Inequality", "op_LessThan",
         "op_GreaterThan", "get_Default", "get_Ordinal", "GetType", "GetTypeFromHandle", "get_HasValue", "GetValueOrDefault",
@@ -55,17 +55,17 @@ internal static class KeyComparisons
             return true;
         }
 
-        var isBlockPlain = true;
+        var isBlockHarmless = true;
         foreach (var (code, token) in InstructionsOf(method))
         {
             var called = code.OperandType == OperandType.InlineMethod ? (MethodBase)FieldWrites.Resolve(method, token) : null;
-            isBlockPlain &= called is null
-                ? PlainConstants.Contains(code) || PlainInstructions.Contains(code.Name!.Split('.')[0])
-                : IsPlainCall(called, key, visited);
+            isBlockHarmless &= called is null
+                ? HarmlessConstants.Contains(code) || HarmlessInstructions.Contains(code.Name!.Split('.')[0])
+                : IsHarmlessCall(called, key, visited);
 
             // Code that ends in an exception may do anything to create its message.
-            isBlockPlain |= code == OpCodes.Throw || called?.IsDefined(typeof(DoesNotReturnAttribute)) == true;
-            if (!isBlockPlain && code.FlowControl is FlowControl.Return or FlowControl.Branch or FlowControl.Cond_Branch)
+            isBlockHarmless |= code == OpCodes.Throw || called?.IsDefined(typeof(DoesNotReturnAttribute)) == true;
+            if (!isBlockHarmless && code.FlowControl is FlowControl.Return or FlowControl.Branch or FlowControl.Cond_Branch)
             {
                 return false;
             }
@@ -95,12 +95,12 @@ internal static class KeyComparisons
         return instructions;
     }
 
-    private static bool IsPlainCall(MethodBase called, CompositeKey key, HashSet<MethodBase> visited)
+    private static bool IsHarmlessCall(MethodBase called, CompositeKey key, HashSet<MethodBase> visited)
     {
         var owner = called.DeclaringType!;
         if (owner != key.Type && (JsonContract.IsFrameworkType(owner) || Array.Exists(key.Parts, part => part.Type == owner)))
         {
-            return PlainMethods.Contains(called.Name) || (called.IsConstructor && owner.IsAssignableTo(typeof(ITuple)));
+            return HarmlessMethods.Contains(called.Name) || (called.IsConstructor && owner.IsAssignableTo(typeof(ITuple)));
         }
 
         // A generated ID validates itself in helpers that return nothing.

@@ -12,7 +12,7 @@ namespace Raft.Tables.Outbox;
 /// <param name="Payload">The serialized message.</param>
 internal sealed record PendingMessage(OutboxId Id, string Group, string Key, EncodedPayload Payload)
 {
-    /// <summary>The ID of its schema; null for bytes and plain values.</summary>
+    /// <summary>The ID of its schema; null for bytes and primitive values.</summary>
     public ulong? SchemaId { get; init; }
 
     /// <summary>That schema, once the message was read for its delivery.</summary>

@@ -5,7 +5,7 @@ namespace Raft.Tables.Outbox;
 /// <summary>One attempt to deliver a serialized outbox message.</summary>
 internal sealed record OutboxDelivery(string Id, EncodedPayload Payload, int Attempt)
 {
-    /// <summary>The schema in which it was sent; null for bytes and plain values.</summary>
+    /// <summary>The schema in which it was sent; null for bytes and primitive values.</summary>
     public TypeSchema? Schema { get; init; }
 
     /// <inheritdoc cref="PendingMessage.TraceParent"/>

@@ -116,13 +116,13 @@ internal sealed class OpenTable
         try
         {
             stored = RowValue.Decode(row.Value, _defaults);
-            var value = Definition.Rows.Read(stored, out var isPlain);
+            var value = Definition.Rows.Read(stored, out var wasReadDirectly);
             if (isInDoubt)
             {
                 Definition.Rows.RequireFaithful(stored);
             }
 
-            stored = stored with { IsPlain = isPlain };
+            stored = stored with { WasReadDirectly = wasReadDirectly };
             return value;
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)

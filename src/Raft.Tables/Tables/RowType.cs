@@ -68,12 +68,12 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
 
     public object Read(RowValue row) => Read(row, out _);
 
-    /// <summary>Returns the object of a row, and its <see cref="RowValue.IsPlain"/>.</summary>
-    public object Read(RowValue row, out bool isPlain) => Migrate(CodecOf(row).Read(Complete(row).Span, out isPlain), row);
+    /// <summary>Returns the object of a row, and its <see cref="RowValue.WasReadDirectly"/>.</summary>
+    public object Read(RowValue row, out bool wasReadDirectly) => Migrate(CodecOf(row).Read(Complete(row).Span, out wasReadDirectly), row);
 
     /// <summary>Returns the JSON of a row, with the stored defaults of the properties that it lacks.</summary>
     public ReadOnlyMemory<byte> Complete(RowValue row) =>
-        row.Defaults is { } defaults && CodecOf(row).Plain?.TryRead(row.Json.Span) is null
+        row.Defaults is { } defaults && CodecOf(row).Direct?.TryRead(row.Json.Span) is null
             ? defaults.Complete(row.Json)
             : row.Json;
 
@@ -153,7 +153,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <summary>Serializes an object like <see cref="Write"/>, and faster if <see cref="RowCodec.TryUpdate"/> can.</summary>
     public RowValue? Update(object value, object? original, RowValue? replaced, int groupVersion, RowMatcher? origins) =>
         origins is null && original is not null && replaced is { } old && old.Version == LatestVersion
-        && Codec.TryUpdate(value, original, old.Json.Span, old.IsPlain) is { } json
+        && Codec.TryUpdate(value, original, old.Json.Span, old.WasReadDirectly) is { } json
             ? new RowValue(LatestVersion, [], json)
             : Write(value, replaced, groupVersion, origins);
 

@@ -13,7 +13,7 @@ namespace Raft.Tables.Tables;
 internal readonly record struct RowValue(int Version, ReadOnlyMemory<byte>[] IndexKeys, ReadOnlyMemory<byte> Json)
 {
     /// <summary>Whether the JSON is known to have exactly this release's properties. It is not stored.</summary>
-    public bool IsPlain { get; init; }
+    public bool WasReadDirectly { get; init; }
 
     /// <summary>The values of the properties that the JSON may lack; null if it needs none. They are not stored here.</summary>
     public StoredDefaults? Defaults { get; init; }

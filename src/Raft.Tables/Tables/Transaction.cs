@@ -129,7 +129,7 @@ internal sealed class Transaction : IRowReader
     /// <summary>Lets a row's unknown properties follow its objects, wherever the handler stores them.</summary>
     public void AddOrigins(object value, RowType type, RowValue row)
     {
-        if (!IsReadOnly && !row.IsPlain && type.Codec.MayChangeInPlace && row.Version == type.LatestVersion
+        if (!IsReadOnly && !row.WasReadDirectly && type.Codec.MayChangeInPlace && row.Version == type.LatestVersion
             && type.FindUnknown(row) is not null)
         {
             Origins ??= new RowMatcher();

@@ -74,13 +74,13 @@ internal static class ApplicationTraffic
     private static bool TryAppendSelection(ReadOnlySpan<byte> selection, List<string> path)
     {
         var reader = new ProtobufReader(selection);
-        var hasPlainMessage = false;
+        var hasAllowedMessage = false;
         while (reader.Next())
         {
             switch (reader.Field)
             {
                 case 1:
-                    hasPlainMessage = PayloadRules.TryRead(reader.ReadBytes(), out var serializer, out var manifest, out _)
+                    hasAllowedMessage = PayloadRules.TryRead(reader.ReadBytes(), out var serializer, out var manifest, out _)
                         && serializer != AkkaSerializers.Selection
                         && manifest.Length <= PayloadRules.MaxManifestBytes;
                     break;
@@ -96,6 +96,6 @@ internal static class ApplicationTraffic
             }
         }
 
-        return hasPlainMessage && !reader.IsMalformed;
+        return hasAllowedMessage && !reader.IsMalformed;
     }
 }

@@ -198,7 +198,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
         ReadOnlySpan<byte> payload = default;
         Span<char> path = stackalloc char[MaxPathBytes];
         var hasPayload = false;
-        var isPlain = true;
+        var hasOnlyNames = true;
         var length = 0;
         var count = 0;
         while (reader.Next())
@@ -217,7 +217,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
                             FrameRejectionKind.TooLong, AkkaSerializers.Selection, FrameRejection.Sanitize(name));
                     }
 
-                    isPlain &= name is not ([] or [(byte)'.', ..]);
+                    hasOnlyNames &= name is not ([] or [(byte)'.', ..]);
                     path[length++] = '/';
                     foreach (var character in name)
                     {
@@ -242,7 +242,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
                 : new FrameRejection(FrameRejectionKind.SystemMessage);
         }
 
-        return settings.Serializers.Contains(AkkaSerializers.Selection) || (isPlain && IsAllowedPath(selected))
+        return settings.Serializers.Contains(AkkaSerializers.Selection) || (hasOnlyNames && IsAllowedPath(selected))
             ? Check(payload, PayloadPosition.Selected, peer, out parts)
             : new FrameRejection(
                 FrameRejectionKind.Selection,

@@ -1,3 +1,4 @@
+using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;

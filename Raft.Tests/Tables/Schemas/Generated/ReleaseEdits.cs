@@ -31,7 +31,7 @@ internal sealed class ReleaseEdits
 
     private IEnumerable<Declaration> Enums => _source.Declarations.Where(static one => one.IsEnum);
 
-    private IEnumerable<Member> Properties => Objects.SelectMany(static one => one.Members).Where(IsPlain);
+    private IEnumerable<Member> Properties => Objects.SelectMany(static one => one.Members).Where(WasReadDirectly);
 
     private IEnumerable<Member> Members =>
         _source.Declarations.Where(static one => one.Kind != DeclarationKind.Id).SelectMany(static one => one.Members);
@@ -54,7 +54,7 @@ internal sealed class ReleaseEdits
         Edit("allow null", UsesOf("int", "string").Where(IsValue), static one => one.Template += "?"),
         Edit("exchange a list for an array", UsesOf("List<{0}>"), static one => one.Template = "{0}[]"),
         Edit("wrap a key", UsesOf(ReleaseSource.Scalars).Where(static one => one.IsInKey), Wrap),
-        Edit("rename a member and declare it", Members.Where(IsPlain), static one =>
+        Edit("rename a member and declare it", Members.Where(WasReadDirectly), static one =>
         {
             one.Attribute = $"PayloadName(\"{one.Name}\")";
             one.Name += "x";
@@ -99,7 +99,7 @@ internal sealed class ReleaseEdits
             new(CreateUnshared('P'), _source.Use("Guid", isInKey: false)) { Initializer = "Guid.NewGuid()" })),
     ];
 
-    private static bool IsPlain(Member member) => member.Attribute is null;
+    private static bool WasReadDirectly(Member member) => member.Attribute is null;
 
     private bool IsValue(TypeUse use) =>
         !use.IsInKey && !UsesOf("Dictionary<{0}, {1}>").Any(dictionary => dictionary.Arguments[0] == use);

@@ -4,40 +4,40 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Serialization.Json;
 
-/// <summary>A property of a <see cref="PlainObject{T}"/>.</summary>
+/// <summary>A property of a <see cref="DirectObject{T}"/>.</summary>
 /// <param name="Info">The property.</param>
 /// <param name="Label">The JSON before its value, such as <c>,"Name":</c>.</param>
 /// <param name="Codec">The codec of its value.</param>
 /// <param name="Parameter">The position of the constructor's parameter that sets it; null if its setter does.</param>
-internal sealed record PlainProperty(PropertyInfo Info, byte[] Label, PlainCodec Codec, int? Parameter);
+internal sealed record DirectProperty(PropertyInfo Info, byte[] Label, DirectCodec Codec, int? Parameter);
 
 /// <summary>Converts an object with compiled code, which neither looks up names nor boxes values.</summary>
 /// <param name="info">The type's contract.</param>
 /// <param name="constructor">The constructor; null for a struct's default.</param>
 /// <param name="properties">The properties, in the contract's order.</param>
-internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constructor, PlainProperty[] properties) : PlainCodec<T>
+internal sealed class DirectObject<T>(JsonTypeInfo info, ConstructorInfo? constructor, DirectProperty[] properties) : DirectCodec<T>
 {
     private readonly bool _hasIdentity = ValueModel.Of(typeof(T)).HasIdentity;
 
     private readonly Func<object, object?> _findStatedDefaults =
         info.Properties.Single(static property => property.Name == JsonDefaults.PropertyName).Get!;
 
-    private delegate T Reader(ref PlainReader reader);
+    private delegate T Reader(ref DirectReader reader);
 
-    private delegate void Writer(ref PlainWriter writer, T value);
+    private delegate void Writer(ref DirectWriter writer, T value);
 
     private Reader ReadProperties => field ??= CompileReader();
 
     private Writer WriteProperties => field ??= CompileWriter();
 
-    public override T Read(ref PlainReader reader)
+    public override T Read(ref DirectReader reader)
     {
         var value = ReadProperties(ref reader);
         reader.Expect("}"u8);
         return value;
     }
 
-    public override void Write(ref PlainWriter writer, T value)
+    public override void Write(ref DirectWriter writer, T value)
     {
         if (value?.GetType() != typeof(T))
         {
@@ -58,7 +58,7 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
         }
     }
 
-    private static UnaryExpression LabelOf(PlainProperty property) =>
+    private static UnaryExpression LabelOf(DirectProperty property) =>
         Expression.Convert(Expression.Constant(property.Label), typeof(ReadOnlySpan<byte>));
 
     private static MethodCallExpression Call(Expression target, string method, params Expression[] arguments) =>
@@ -79,12 +79,12 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
 
     private Reader CompileReader()
     {
-        var reader = Expression.Parameter(typeof(PlainReader).MakeByRefType());
+        var reader = Expression.Parameter(typeof(DirectReader).MakeByRefType());
         var values = properties.ToDictionary(static one => one, static one => Expression.Variable(one.Info.PropertyType));
         var steps = new List<Expression>();
         foreach (var property in properties)
         {
-            steps.Add(Call(reader, nameof(PlainReader.Expect), LabelOf(property)));
+            steps.Add(Call(reader, nameof(DirectReader.Expect), LabelOf(property)));
             steps.Add(Expression.Assign(values[property], Call(Expression.Constant(property.Codec), nameof(Read), reader)));
         }
 
@@ -94,20 +94,20 @@ internal sealed class PlainObject<T>(JsonTypeInfo info, ConstructorInfo? constru
         var assignments = properties.Except(passed).Select(one => Expression.Bind(one.Info, values[one]));
 
         // Once the JSON is declined, the values are zeros, which the application's constructor must not see.
-        var isDeclined = Expression.Property(reader, nameof(PlainReader.IsDeclined));
+        var isDeclined = Expression.Property(reader, nameof(DirectReader.IsDeclined));
         steps.Add(Expression.Condition(isDeclined, Expression.Default(typeof(T)), Expression.MemberInit(creation, assignments)));
         return Expression.Lambda<Reader>(Expression.Block(values.Values, steps), reader).Compile();
     }
 
     private Writer CompileWriter()
     {
-        var writer = Expression.Parameter(typeof(PlainWriter).MakeByRefType());
+        var writer = Expression.Parameter(typeof(DirectWriter).MakeByRefType());
         var value = Expression.Parameter(typeof(T));
         var steps = new List<Expression>();
         foreach (var property in properties)
         {
             var read = Expression.Property(value, property.Info);
-            steps.Add(Call(writer, nameof(PlainWriter.Append), LabelOf(property)));
+            steps.Add(Call(writer, nameof(DirectWriter.Append), LabelOf(property)));
             steps.Add(Call(Expression.Constant(property.Codec), nameof(Write), writer, read));
         }
 

@@ -4,10 +4,10 @@ using System.Runtime.CompilerServices;
 
 namespace Raft.Actors.Serialization.Json;
 
-/// <summary>The output of a <see cref="PlainCodec"/>.</summary>
+/// <summary>The output of a <see cref="DirectCodec"/>.</summary>
 /// <param name="initial">The buffer to use until it is full.</param>
 /// <param name="root">The whole value.</param>
-internal ref struct PlainWriter(Span<byte> initial, object root)
+internal ref struct DirectWriter(Span<byte> initial, object root)
 {
     private const int MaxNumberBytes = 32;
 

@@ -7,10 +7,10 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>
-/// Finds the types that have a <see cref="PlainCodec"/>: scalars, arrays and lists of such types, and objects whose fields all
+/// Finds the types that have a <see cref="DirectCodec"/>: scalars, arrays and lists of such types, and objects whose fields all
 /// belong to stored properties of such types. Anything else is left to System.Text.Json and <see cref="ValueComparer"/>.
 /// </summary>
-internal static class PlainTypes
+internal static class DirectTypes
 {
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
@@ -18,7 +18,7 @@ internal static class PlainTypes
     private const int MaxDepth = 8;
 
     /// <summary>Returns the codec of a type; null if it is not plain.</summary>
-    public static PlainCodec? CreateCodec(JsonTypeInfo info, int depth = 0)
+    public static DirectCodec? CreateCodec(JsonTypeInfo info, int depth = 0)
     {
         var type = info.Type;
         if (depth > MaxDepth || ValueModel.Of(type).HasConverter || info.PolymorphismOptions is not null)
@@ -29,7 +29,7 @@ internal static class PlainTypes
         if (Nullable.GetUnderlyingType(type) is { } underlying)
         {
             var inner = CreateCodec(info.Options.GetTypeInfo(underlying), depth);
-            return inner is null ? null : Create(typeof(PlainNullable<>), [underlying], inner);
+            return inner is null ? null : Create(typeof(DirectNullable<>), [underlying], inner);
         }
 
         return info.Kind switch
@@ -41,38 +41,38 @@ internal static class PlainTypes
         };
     }
 
-    private static PlainCodec Create(Type definition, Type[] types, params object?[] arguments) =>
-        (PlainCodec)Activator.CreateInstance(definition.MakeGenericType(types), arguments)!;
+    private static DirectCodec Create(Type definition, Type[] types, params object?[] arguments) =>
+        (DirectCodec)Activator.CreateInstance(definition.MakeGenericType(types), arguments)!;
 
-    private static PlainCodec? CreatePart(JsonTypeInfo owner, Type type, bool mayBeNull, int depth)
+    private static DirectCodec? CreatePart(JsonTypeInfo owner, Type type, bool mayBeNull, int depth)
     {
         var codec = CreateCodec(owner.Options.GetTypeInfo(type), depth + 1);
-        return codec is not null && mayBeNull && !type.IsValueType ? Create(typeof(PlainOptional<>), [type], codec) : codec;
+        return codec is not null && mayBeNull && !type.IsValueType ? Create(typeof(DirectOptional<>), [type], codec) : codec;
     }
 
-    private static PlainCodec? CreateScalar(JsonTypeInfo info) => Type.GetTypeCode(info.Type) switch
+    private static DirectCodec? CreateScalar(JsonTypeInfo info) => Type.GetTypeCode(info.Type) switch
     {
         // A single character may be half of a surrogate pair.
         TypeCode.Char => null,
-        _ when info.Type.IsEnum => Create(typeof(PlainEnum<>), [info.Type], info),
-        TypeCode.Boolean => new PlainBoolean(),
-        TypeCode.String => new PlainString((JsonTypeInfo<string>)info),
-        TypeCode.Decimal => new PlainDecimal((JsonTypeInfo<decimal>)info),
-        >= TypeCode.SByte and <= TypeCode.UInt64 => Create(typeof(PlainInteger<>), [info.Type], info),
-        _ => JsonContract.SimpleTypes.Contains(info.Type) ? Create(typeof(PlainScalar<>), [info.Type], info) : null,
+        _ when info.Type.IsEnum => Create(typeof(DirectEnum<>), [info.Type], info),
+        TypeCode.Boolean => new DirectBoolean(),
+        TypeCode.String => new DirectString((JsonTypeInfo<string>)info),
+        TypeCode.Decimal => new DirectDecimal((JsonTypeInfo<decimal>)info),
+        >= TypeCode.SByte and <= TypeCode.UInt64 => Create(typeof(DirectInteger<>), [info.Type], info),
+        _ => JsonContract.SimpleTypes.Contains(info.Type) ? Create(typeof(DirectScalar<>), [info.Type], info) : null,
     };
 
-    private static PlainCodec? CreateSequence(JsonTypeInfo info, int depth)
+    private static DirectCodec? CreateSequence(JsonTypeInfo info, int depth)
     {
         var isList = info.Type.IsGenericType && info.Type.GetGenericTypeDefinition() == typeof(List<>);
         return (isList || info.Type.IsSZArray) && CreatePart(info, info.ElementType!, mayBeNull: true, depth) is { } item
-            ? Create(typeof(PlainSequence<,>), [info.Type, info.ElementType!], item)
+            ? Create(typeof(DirectSequence<,>), [info.Type, info.ElementType!], item)
             : null;
     }
 
-    private static PlainCodec? CreateObject(JsonTypeInfo info, int depth)
+    private static DirectCodec? CreateObject(JsonTypeInfo info, int depth)
     {
-        var properties = new List<PlainProperty>();
+        var properties = new List<DirectProperty>();
         foreach (var declared in JsonDefaults.DeclaredProperties(info))
         {
             if (CreateProperty(info, declared, isFirst: properties.Count == 0, depth) is not { } property)
@@ -89,11 +89,11 @@ internal static class PlainTypes
         var storesAllFields = properties.Count > 0 && properties.Count == info.Type.GetFields(Instance).Length;
         var passed = properties.Count(static one => one.Parameter is not null);
         return storesAllFields && (constructor is null ? info.Type.IsValueType : constructor.GetParameters().Length == passed)
-            ? Create(typeof(PlainObject<>), [info.Type], info, constructor, properties.ToArray())
+            ? Create(typeof(DirectObject<>), [info.Type], info, constructor, properties.ToArray())
             : null;
     }
 
-    private static PlainProperty? CreateProperty(JsonTypeInfo owner, JsonPropertyInfo property, bool isFirst, int depth)
+    private static DirectProperty? CreateProperty(JsonTypeInfo owner, JsonPropertyInfo property, bool isFirst, int depth)
     {
         var parameter = owner.CreateObject is null ? property.AssociatedParameter?.Position : null;
         if (property is not { Get: not null, CustomConverter: null, AttributeProvider: PropertyInfo member }
@@ -105,7 +105,7 @@ internal static class PlainTypes
         }
 
         var name = JsonEncodedText.Encode(property.Name, owner.Options.Encoder).EncodedUtf8Bytes;
-        return new PlainProperty(member, [.. isFirst ? "{\""u8 : ",\""u8, .. name, .. "\":"u8], codec, parameter);
+        return new DirectProperty(member, [.. isFirst ? "{\""u8 : ",\""u8, .. name, .. "\":"u8], codec, parameter);
     }
 
     private static bool IsPlainObject(Type type) =>

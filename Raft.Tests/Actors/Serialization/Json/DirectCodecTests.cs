@@ -6,7 +6,7 @@ using Raft.Tables.Json;
 namespace Raft.Tests.Actors.Serialization.Json;
 
 /// <summary>The fast path may decline anything. What it accepts, the contract must treat in just the same way.</summary>
-public sealed class PlainCodecTests
+public sealed class DirectCodecTests
 {
     public enum Shade
     {
@@ -20,7 +20,7 @@ public sealed class PlainCodecTests
     public void Accepted_values_get_the_bytes_that_the_contract_verifies(bool isState)
     {
         var contract = isState ? JsonContract.States : JsonContract.Payloads;
-        var codec = contract.FindPlainCodec(typeof(Sample))!;
+        var codec = contract.FindDirectCodec(typeof(Sample))!;
         var generator = new Generator(new Random(1));
         var accepted = 0;
 
@@ -43,7 +43,7 @@ public sealed class PlainCodecTests
     {
         string[] insertions = ["", "0", "9", "-", ".", "e1", "\"", "\\", ",", "}", "]", " ", "\n", "\u00ff", "null", ",\"X\":1"];
         var generator = new Generator(new Random(1));
-        var codec = JsonContract.States.FindPlainCodec(typeof(Sample))!;
+        var codec = JsonContract.States.FindDirectCodec(typeof(Sample))!;
         var samples = Enumerable.Range(0, 100).Select(_ => codec.TryWrite(generator.Next())).OfType<byte[]>();
         var edits = from json in samples.Where(static json => json.Length < 1000).Take(2)
                     from position in Enumerable.Range(0, json.Length)
@@ -74,7 +74,7 @@ public sealed class PlainCodecTests
     [InlineData(typeof(HashSet<string>))]
     [InlineData(typeof(byte[]))]
     public void Type_with_more_than_its_properties_has_no_fast_path(Type type) =>
-        Assert.Null(JsonContract.States.FindPlainCodec(type));
+        Assert.Null(JsonContract.States.FindDirectCodec(type));
 
     [Fact]
     public void Value_that_a_constructor_would_alter_is_refused_on_the_fast_path_too()
@@ -86,7 +86,7 @@ public sealed class PlainCodecTests
         static byte[] Write(object row)
         {
             var codec = RowCodec.Of(row.GetType());
-            Assert.NotNull(codec.Plain);
+            Assert.NotNull(codec.Direct);
             return codec.Write(row);
         }
     }
@@ -96,7 +96,7 @@ public sealed class PlainCodecTests
     {
         Scoped.CurrentTenant.Value = "ann";
         var value = new Scoped { Tenant = "bob" };
-        var codec = JsonContract.States.FindPlainCodec(typeof(Scoped))!;
+        var codec = JsonContract.States.FindDirectCodec(typeof(Scoped))!;
         var json = codec.TryWrite(value)!;
         Assert.NotNull(codec.TryReadBack(json));
 

@@ -9,12 +9,12 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>Converts a scalar with the contract's converter. Subclasses handle the most common spellings themselves.</summary>
-internal class PlainScalar<T>(JsonTypeInfo<T> info) : PlainCodec<T>
+internal class DirectScalar<T>(JsonTypeInfo<T> info) : DirectCodec<T>
 {
     private readonly JsonConverter<T> _converter = (JsonConverter<T>)info.Converter;
     private readonly bool _isQuoted = Type.GetTypeCode(typeof(T)) is TypeCode.String or TypeCode.DateTime or TypeCode.Object;
 
-    public override T Read(ref PlainReader reader)
+    public override T Read(ref DirectReader reader)
     {
         // Only the serializer knows what null or a quoted number means.
         if (reader.Rest is [var first, ..] && (_isQuoted ? first == '"' : (char)first is '-' or (>= '0' and <= '9'))
@@ -28,7 +28,7 @@ internal class PlainScalar<T>(JsonTypeInfo<T> info) : PlainCodec<T>
         return default!;
     }
 
-    public override void Write(ref PlainWriter writer, T value)
+    public override void Write(ref DirectWriter writer, T value)
     {
         if (IsPlain(value))
         {
@@ -70,15 +70,15 @@ internal class PlainScalar<T>(JsonTypeInfo<T> info) : PlainCodec<T>
     }
 }
 
-internal sealed class PlainEnum<T>(JsonTypeInfo<T> info) : PlainScalar<T>(info)
+internal sealed class DirectEnum<T>(JsonTypeInfo<T> info) : DirectScalar<T>(info)
     where T : struct, Enum
 {
     protected override bool IsPlain(T value) => Enum.IsDefined(value);
 }
 
-internal sealed class PlainBoolean : PlainCodec<bool>
+internal sealed class DirectBoolean : DirectCodec<bool>
 {
-    public override bool Read(ref PlainReader reader)
+    public override bool Read(ref DirectReader reader)
     {
         if (reader.TrySkip("true"u8))
         {
@@ -89,13 +89,13 @@ internal sealed class PlainBoolean : PlainCodec<bool>
         return false;
     }
 
-    public override void Write(ref PlainWriter writer, bool value) => writer.Append(value ? "true"u8 : "false"u8);
+    public override void Write(ref DirectWriter writer, bool value) => writer.Append(value ? "true"u8 : "false"u8);
 }
 
-internal sealed class PlainInteger<T>(JsonTypeInfo<T> info) : PlainScalar<T>(info)
+internal sealed class DirectInteger<T>(JsonTypeInfo<T> info) : DirectScalar<T>(info)
     where T : IBinaryInteger<T>, IMinMaxValue<T>
 {
-    public override T Read(ref PlainReader reader)
+    public override T Read(ref DirectReader reader)
     {
         var json = reader.Rest;
         var isNatural = json is [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'0', < (byte)'0' or > (byte)'9', ..];
@@ -109,15 +109,15 @@ internal sealed class PlainInteger<T>(JsonTypeInfo<T> info) : PlainScalar<T>(inf
         return T.CreateTruncating(number);
     }
 
-    public override void Write(ref PlainWriter writer, T value) => writer.AppendNumber(value);
+    public override void Write(ref DirectWriter writer, T value) => writer.AppendNumber(value);
 }
 
-internal sealed class PlainDecimal(JsonTypeInfo<decimal> info) : PlainScalar<decimal>(info)
+internal sealed class DirectDecimal(JsonTypeInfo<decimal> info) : DirectScalar<decimal>(info)
 {
     // So many digits always fit into a long.
     private const int MaxDigits = 18;
 
-    public override decimal Read(ref PlainReader reader)
+    public override decimal Read(ref DirectReader reader)
     {
         var json = reader.Rest;
         var digits = 0L;
@@ -134,7 +134,7 @@ internal sealed class PlainDecimal(JsonTypeInfo<decimal> info) : PlainScalar<dec
         return new decimal((int)digits, (int)(digits >> 32), hi: 0, isNegative: false, (byte)scale);
     }
 
-    public override void Write(ref PlainWriter writer, decimal value) => writer.AppendNumber(value);
+    public override void Write(ref DirectWriter writer, decimal value) => writer.AppendNumber(value);
 
     /// <summary>Appends the digits at the start of a text to a number, and returns their count.</summary>
     private static int AddDigits(ReadOnlySpan<byte> text, ref long number)
@@ -149,12 +149,12 @@ internal sealed class PlainDecimal(JsonTypeInfo<decimal> info) : PlainScalar<dec
     }
 }
 
-internal sealed class PlainString(JsonTypeInfo<string> info) : PlainScalar<string>(info)
+internal sealed class DirectString(JsonTypeInfo<string> info) : DirectScalar<string>(info)
 {
     private static readonly SearchValues<byte> Unescaped = SearchValues.Create(
         [.. Enumerable.Range(' ', '~' - ' ' + 1).Except(['"', '\\']).Select(static code => (byte)code)]);
 
-    public override string Read(ref PlainReader reader)
+    public override string Read(ref DirectReader reader)
     {
         if (reader.Rest is [(byte)'"', .. var text] && text.IndexOfAnyExcept(Unescaped) is >= 0 and var end && text[end] == '"')
         {
@@ -165,7 +165,7 @@ internal sealed class PlainString(JsonTypeInfo<string> info) : PlainScalar<strin
         return base.Read(ref reader);
     }
 
-    public override void Write(ref PlainWriter writer, string value)
+    public override void Write(ref DirectWriter writer, string value)
     {
         if (value is null)
         {

@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 
 namespace Raft.Actors.Serialization.Json;
 
-/// <summary>The input of a <see cref="PlainCodec"/>: JSON without white space. Once it is declined, it looks empty.</summary>
-internal ref struct PlainReader(ReadOnlySpan<byte> json)
+/// <summary>The input of a <see cref="DirectCodec"/>: JSON without white space. Once it is declined, it looks empty.</summary>
+internal ref struct DirectReader(ReadOnlySpan<byte> json)
 {
     public bool IsDeclined { get; private set; }
 

@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>Converts an array or a <see cref="List{T}"/>.</summary>
-internal sealed class PlainSequence<TSequence, T>(PlainCodec<T> item) : PlainCodec<TSequence>
+internal sealed class DirectSequence<TSequence, T>(DirectCodec<T> item) : DirectCodec<TSequence>
     where TSequence : class
 {
     private readonly bool _isArray = typeof(TSequence).IsArray;
 
-    public override TSequence Read(ref PlainReader reader)
+    public override TSequence Read(ref DirectReader reader)
     {
         var items = new List<T>();
         if (!reader.TrySkip("[]"u8))
@@ -26,7 +26,7 @@ internal sealed class PlainSequence<TSequence, T>(PlainCodec<T> item) : PlainCod
         return (TSequence)(_isArray ? items.ToArray() : (object)items);
     }
 
-    public override void Write(ref PlainWriter writer, TSequence value)
+    public override void Write(ref DirectWriter writer, TSequence value)
     {
         if (value?.GetType() != typeof(TSequence))
         {

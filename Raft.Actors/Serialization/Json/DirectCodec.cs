@@ -1,11 +1,11 @@
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>
-/// The fast path of a <see cref="JsonContract"/>, for the simplest types (<see cref="PlainTypes"/>). It writes the contract's own
+/// The fast path of a <see cref="JsonContract"/>, for the simplest types (<see cref="DirectTypes"/>). It writes the contract's own
 /// bytes. It declines every value and every JSON to which one of the contract's rules applies, so those rules and their errors
 /// exist only once. Thread-safe.
 /// </summary>
-internal abstract class PlainCodec
+internal abstract class DirectCodec
 {
     /// <summary>Returns a value's JSON; null if it is declined.</summary>
     public abstract byte[]? TryWrite(object value);
@@ -31,13 +31,13 @@ internal abstract class PlainCodec
 }
 
 /// <inheritdoc/>
-internal abstract class PlainCodec<T> : PlainCodec
+internal abstract class DirectCodec<T> : DirectCodec
 {
     private const int StackBytes = 1024;
 
-    public abstract T Read(ref PlainReader reader);
+    public abstract T Read(ref DirectReader reader);
 
-    public abstract void Write(ref PlainWriter writer, T value);
+    public abstract void Write(ref DirectWriter writer, T value);
 
     public sealed override byte[]? TryWrite(object value)
     {
@@ -46,32 +46,32 @@ internal abstract class PlainCodec<T> : PlainCodec
             return null;
         }
 
-        var writer = new PlainWriter(stackalloc byte[StackBytes], root: value);
+        var writer = new DirectWriter(stackalloc byte[StackBytes], root: value);
         Write(ref writer, typed);
         return writer.Finish();
     }
 
     public sealed override object? TryRead(ReadOnlySpan<byte> json)
     {
-        var reader = new PlainReader(json);
+        var reader = new DirectReader(json);
         var value = Read(ref reader);
         return reader.IsComplete ? value : null;
     }
 
     protected sealed override bool IsWrittenAs(object value, ReadOnlySpan<byte> json)
     {
-        var writer = new PlainWriter(stackalloc byte[StackBytes], root: value);
+        var writer = new DirectWriter(stackalloc byte[StackBytes], root: value);
         Write(ref writer, (T)value);
         return writer.FinishAndCompare(json);
     }
 }
 
-internal sealed class PlainNullable<T>(PlainCodec<T> inner) : PlainCodec<T?>
+internal sealed class DirectNullable<T>(DirectCodec<T> inner) : DirectCodec<T?>
     where T : struct
 {
-    public override T? Read(ref PlainReader reader) => reader.TrySkip("null"u8) ? null : inner.Read(ref reader);
+    public override T? Read(ref DirectReader reader) => reader.TrySkip("null"u8) ? null : inner.Read(ref reader);
 
-    public override void Write(ref PlainWriter writer, T? value)
+    public override void Write(ref DirectWriter writer, T? value)
     {
         if (value is { } present)
         {
@@ -85,12 +85,12 @@ internal sealed class PlainNullable<T>(PlainCodec<T> inner) : PlainCodec<T?>
 }
 
 /// <summary>Adds null to the codec of a class, which by itself declines it.</summary>
-internal sealed class PlainOptional<T>(PlainCodec<T> inner) : PlainCodec<T?>
+internal sealed class DirectOptional<T>(DirectCodec<T> inner) : DirectCodec<T?>
     where T : class
 {
-    public override T? Read(ref PlainReader reader) => reader.TrySkip("null"u8) ? null : inner.Read(ref reader);
+    public override T? Read(ref DirectReader reader) => reader.TrySkip("null"u8) ? null : inner.Read(ref reader);
 
-    public override void Write(ref PlainWriter writer, T? value)
+    public override void Write(ref DirectWriter writer, T? value)
     {
         if (value is not null)
         {

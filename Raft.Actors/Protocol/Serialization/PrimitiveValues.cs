@@ -6,7 +6,7 @@ namespace Raft.Actors.Protocol.Serialization;
 /// <summary>
 /// Serializes numbers, strings and booleans used as commands, queries and results: a type tag byte followed by the value.
 /// </summary>
-internal static class PlainValues
+internal static class PrimitiveValues
 {
     private const byte Long = 2;
     private const byte Bool = 6;
