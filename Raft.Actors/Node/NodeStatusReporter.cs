@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.OwnHealth;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 

@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.OwnHealth;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Elections;

@@ -517,7 +517,7 @@ internal enum SnapshotOrigin
     /// <summary>The <see cref="SnapshotCoordinator"/> takes it of this server's state.</summary>
     Taken,
 
-    /// <summary>The <see cref="SnapshotInstaller"/> receives it from the leader.</summary>
+    /// <summary>The <c>SnapshotInstaller</c> receives it from the leader.</summary>
     Received,
 
     /// <summary><see cref="StateAdoption"/> writes it for a state on disk that is ahead of the log.</summary>

@@ -1,8 +1,8 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.OwnHealth;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;

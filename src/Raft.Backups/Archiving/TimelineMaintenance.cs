@@ -245,7 +245,7 @@ internal sealed class TimelineMaintenance(
     {
         var listed = await folder.ListAsync(stopping).ConfigureAwait(false);
         var bases = listed.Bases.RemoveAll(one => one.Last.Index > _check.Base!.Last.Index);
-        var expired = Retention.CountExpired(bases, group.Settings);
+        var expired = RetentionPolicy.CountExpired(bases, group.Settings);
         while (expired > 0 && !await _check.IsIntactAsync(bases[expired], stopping).ConfigureAwait(false))
         {
             expired--;

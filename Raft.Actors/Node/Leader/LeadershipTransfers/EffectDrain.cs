@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.OwnHealth;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 

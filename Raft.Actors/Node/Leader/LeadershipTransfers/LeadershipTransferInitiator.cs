@@ -1,9 +1,9 @@
 using Akka.Event;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.OwnHealth;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 

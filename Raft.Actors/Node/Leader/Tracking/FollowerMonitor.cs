@@ -2,9 +2,9 @@ using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Health;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.OwnHealth;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 

@@ -1,10 +1,11 @@
 using Akka.Event;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
 
-namespace Raft.Actors.Node.Snapshotting;
+namespace Raft.Actors.Node.Follower;
 
 /// <summary>
 /// The receiver side of InstallSnapshot (figure 13). A leader sends its snapshot to a follower that needs compacted entries.

@@ -1,12 +1,13 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
-namespace Raft.Actors.Node.Snapshotting;
+namespace Raft.Actors.Node.Follower;
 
 /// <summary>
 /// Brings the leader's state into the state machine, while the <see cref="SnapshotInstaller"/> follows figure 13. It adds two

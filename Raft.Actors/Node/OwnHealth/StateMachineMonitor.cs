@@ -2,7 +2,7 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Workers;
 
-namespace Raft.Actors.Node.Health;
+namespace Raft.Actors.Node.OwnHealth;
 
 /// <summary>Notices a state machine that is slow or blocked (docs/internals/architecture.md, Health).</summary>
 internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy machine)

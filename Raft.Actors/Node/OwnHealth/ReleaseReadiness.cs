@@ -3,7 +3,7 @@ using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
 using Raft.Actors.StateMachine.Replica.Messages;
 
-namespace Raft.Actors.Node.Health;
+namespace Raft.Actors.Node.OwnHealth;
 
 /// <summary>
 /// Decides whether the data check keeps this server from becoming ready (docs/guide/releases.md). The check counts the stored

@@ -1,7 +1,7 @@
 namespace Raft.Backups.Archiving;
 
-/// <summary>Decides which of a timeline's bases have expired. It reads no clock (docs/internals/archive.md, Retention).</summary>
-internal static class Retention
+/// <summary>Decides which of a timeline's bases have expired. It reads no clock (docs/internals/archive.md, RetentionPolicy).</summary>
+internal static class RetentionPolicy
 {
     /// <summary>
     /// Returns the number of bases, from the oldest, that may be deleted with the log up to the next base. That next base must

@@ -3,7 +3,7 @@ using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Health;
+namespace Raft.Actors.Node.OwnHealth;
 
 /// <summary>
 /// Judges this server: combines what the safeguards have found into its <see cref="Eligibility"/>, and describes it for the

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Health;
+namespace Raft.Actors.Node.OwnHealth;
 
 /// <summary>
 /// What a server may do, and why not. Raft's rules read this value, and need not know the safeguards behind it. Every server
