@@ -7,7 +7,7 @@ internal static class Archives
     /// <summary>Returns a valid archive of one group with one block.</summary>
     public static byte[] Of(byte[] block, string group = "one", string stateMachine = "Notebook") =>
     [
-        .. new QuarantineArchive(group, new GroupIdentity(7), stateMachine, 10, 0, DateTimeOffset.UnixEpoch).Write([block])
+        .. new QuarantineBackup(group, new GroupIdentity(7), stateMachine, 10, 0, DateTimeOffset.UnixEpoch).Write([block])
             .SelectMany(static bytes => bytes.ToArray()),
     ];
 }

@@ -48,7 +48,7 @@ public sealed class BackupFormatTests
     [InlineData("00000000-", "11111111-")]
     public async Task Archive_whose_manifest_is_malformed_or_lists_missing_data_is_invalid(string pattern, string replacement)
     {
-        var manifest = Regex.Replace(Encoding.UTF8.GetString(ArchiveFormat.Write(Manifest)), pattern, replacement);
+        var manifest = Regex.Replace(Encoding.UTF8.GetString(BackupFormat.Write(Manifest)), pattern, replacement);
         var archive = new MemoryStream(await WriteAsync(Encoding.UTF8.GetBytes(manifest)));
 
         await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(archive));
@@ -58,7 +58,7 @@ public sealed class BackupFormatTests
     public async Task Archive_of_an_earlier_format_version_is_refused()
     {
         var archive = await WriteAsync();
-        archive[ArchiveRecords.Magic.Length - 1] = 3;
+        archive[BackupRecords.Magic.Length - 1] = 3;
 
         var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(new MemoryStream(archive)));
 
@@ -105,11 +105,11 @@ public sealed class BackupFormatTests
     private static async Task<byte[]> WriteAsync(byte[]? manifest = null)
     {
         var stream = new MemoryStream();
-        var writer = new ArchiveWriter(stream);
-        await writer.WriteAsync(RecordKind.Header, ArchiveFormat.Write(Manifest.Id), default);
+        var writer = new BackupWriter(stream);
+        await writer.WriteAsync(RecordKind.Header, BackupFormat.Write(Manifest.Id), default);
         await writer.WriteAsync(RecordKind.Part, default, default);
         await writer.WriteAsync(RecordKind.Block, Block, default);
-        await writer.WriteAsync(RecordKind.Manifest, manifest ?? ArchiveFormat.Write(Manifest), default);
+        await writer.WriteAsync(RecordKind.Manifest, manifest ?? BackupFormat.Write(Manifest), default);
         return stream.ToArray();
     }
 }

@@ -198,7 +198,7 @@ public sealed class ArchiveTests(ITestOutputHelper output)
         using var decoded = Codec.DecodeBackup(new MemoryStream(bytes));
         var machine = new KeyValueStateMachine();
         using var restore = machine.BeginRestore();
-        await foreach (var block in new ArchiveReader(decoded).BlocksOfAsync(part, default))
+        await foreach (var block in new BackupReader(decoded).BlocksOfAsync(part, default))
         {
             restore.Add(block);
         }

@@ -64,7 +64,7 @@ public sealed class BackupClient
         string path, BackupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return ArchiveWriter.WriteFileAsync(path, Codec, archive => WriteAsync(archive, options ?? new(), cancellationToken));
+        return BackupWriter.WriteFileAsync(path, Codec, archive => WriteAsync(archive, options ?? new(), cancellationToken));
     }
 
     /// <summary>
@@ -87,7 +87,7 @@ public sealed class BackupClient
         return manifest;
 
         async Task WriteToAsync(Stream output) =>
-            manifest = await WriteAsync(new ArchiveWriter(output), options ?? new(), cancellationToken).ConfigureAwait(false);
+            manifest = await WriteAsync(new BackupWriter(output), options ?? new(), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -154,7 +154,7 @@ public sealed class BackupClient
     {
         try
         {
-            return await new ArchiveReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
+            return await new BackupReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (BackupException failed)
         {
@@ -208,12 +208,12 @@ public sealed class BackupClient
         Select(_groups, static group => group.Name, options, "cluster");
 
     internal async Task<BackupManifest> WriteAsync(
-        ArchiveWriter archive, BackupOptions options, CancellationToken cancellationToken)
+        BackupWriter archive, BackupOptions options, CancellationToken cancellationToken)
     {
         var groups = Select(options);
         var manifest = new BackupManifest(Environment.NewGuid(), Environment.Time.GetUtcNow(), default, []);
         var run = new BackupRun(archive, options, groups.Length, Environment.Time, cancellationToken);
-        await archive.WriteAsync(RecordKind.Header, ArchiveFormat.Write(manifest.Id), cancellationToken).ConfigureAwait(false);
+        await archive.WriteAsync(RecordKind.Header, BackupFormat.Write(manifest.Id), cancellationToken).ConfigureAwait(false);
         try
         {
             foreach (var group in groups)
@@ -223,13 +223,13 @@ public sealed class BackupClient
         }
         catch (BackupException failure)
         {
-            await archive.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), cancellationToken)
+            await archive.WriteAsync(RecordKind.Failure, BackupFormat.Write(failure.Message), cancellationToken)
                 .ConfigureAwait(false);
             throw;
         }
 
         manifest = manifest with { CompletedAt = Environment.Time.GetUtcNow() };
-        await archive.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
+        await archive.WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
         return manifest;
     }
 

@@ -5,7 +5,7 @@ namespace Raft.Backups;
 
 /// <summary>One backup in progress: writes its parts, reports its progress, and retries failed exports.</summary>
 internal sealed class BackupRun(
-    ArchiveWriter archive, BackupOptions options, int groups, TimeProvider time, CancellationToken cancellationToken)
+    BackupWriter archive, BackupOptions options, int groups, TimeProvider time, CancellationToken cancellationToken)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(3);
@@ -147,6 +147,6 @@ internal sealed class BackupRun(
         _reportedAt = time.GetTimestamp();
         var progress = new BackupProgress(activity, archive.Bytes, (_position + _fraction) / groups);
         options.Progress?.Report(progress);
-        return archive.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(progress), cancellationToken);
+        return archive.WriteAsync(RecordKind.Progress, BackupFormat.Write(progress), cancellationToken);
     }
 }

@@ -31,7 +31,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     public string Activity { get; set; } = string.Empty;
 
     /// <summary>Returns a reader that reports progress, and keeps the uploads of earlier groups from expiring.</summary>
-    public ArchiveReader Read(Stream archive) => new(archive) { OnRecord = OnRecordAsync };
+    public BackupReader Read(Stream archive) => new(archive) { OnRecord = OnRecordAsync };
 
     /// <summary>Checks what the manifest alone can show, and returns the upload, which has not begun.</summary>
     /// <param name="source">The backup's group.</param>
@@ -52,7 +52,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     }
 
     /// <summary>Uploads the part that follows the reader's position, to show that it works and fits. No state changes.</summary>
-    public async Task PrepareAsync(GroupRestore upload, BackupPart part, ArchiveReader archive)
+    public async Task PrepareAsync(GroupRestore upload, BackupPart part, BackupReader archive)
     {
         await foreach (var block in archive.BlocksOfAsync(part, token).ConfigureAwait(false))
         {
@@ -101,9 +101,9 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         }
     }
 
-    private async ValueTask OnRecordAsync(ArchiveReader archive)
+    private async ValueTask OnRecordAsync(BackupReader archive)
     {
-        if (archive.Kind == RecordKind.Header && ArchiveFormat.Read<Guid>(archive.Payload) != Backup)
+        if (archive.Kind == RecordKind.Header && BackupFormat.Read<Guid>(archive.Payload) != Backup)
         {
             throw new InvalidDataException($"the archive is not that of backup {Backup}");
         }

@@ -101,7 +101,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         {
             var path = $"/archive/export{TargetOf(parsed, requiresTarget: false)}";
             var manifest = await BackupCommands.DownloadAsync(
-                options, parsed, path, static write => write(new ArchiveWriter(Stream.Null)));
+                options, parsed, path, static write => write(new BackupWriter(Stream.Null)));
             return await BackupCommands.PrintAsync(options, parsed, manifest, "the archive can restore this");
         });
     }
@@ -128,7 +128,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
     private async Task<int> PreviewAsync(ParseResult parsed, string query)
     {
         var response = await SendAsync(parsed, HttpMethod.Post, $"/archive/preview{query}");
-        var groups = ArchiveFormat.Read<RestorePreview[]>(Encoding.UTF8.GetBytes(response["groups"]!.ToJsonString()));
+        var groups = BackupFormat.Read<RestorePreview[]>(Encoding.UTF8.GetBytes(response["groups"]!.ToJsonString()));
         await PrintAsync(parsed, response, DescribePreview(groups));
         await NameOmittedAsync(parsed, groups.Select(static group => group.Name));
         await parsed.Error().WriteLineAsync(

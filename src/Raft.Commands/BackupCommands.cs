@@ -143,7 +143,7 @@ internal static class BackupCommands
     public static async Task<int> PrintAsync(ServerOptions options, ParseResult parsed, BackupManifest manifest, string heading)
     {
         await parsed.Output().WriteLineAsync(parsed.GetValue(options.AsJson)
-            ? Encoding.UTF8.GetString(ArchiveFormat.Write(manifest))
+            ? Encoding.UTF8.GetString(BackupFormat.Write(manifest))
             : Describe(manifest, heading));
         return ExitCode.Success;
     }
@@ -254,7 +254,7 @@ internal static class BackupCommands
     /// <param name="store">Opens the destination of one attempt, and passes it to the function that writes the backup.</param>
     public static async Task<BackupManifest> DownloadAsync(
         ServerOptions options, ParseResult parsed, string request,
-        Func<Func<ArchiveWriter, Task<BackupManifest>>, Task<BackupManifest>> store)
+        Func<Func<BackupWriter, Task<BackupManifest>>, Task<BackupManifest>> store)
     {
         var urls = options.UrlsOf(parsed);
         for (var attempt = 1; ; attempt++, urls = [.. urls.Skip(1), urls[0]])
@@ -278,7 +278,7 @@ internal static class BackupCommands
         or { StatusCode: HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout };
 
     private static async Task<BackupManifest> ReceiveAsync(
-        FailoverHttpClient servers, string request, ArchiveWriter archive, Action<ProgressReport> report)
+        FailoverHttpClient servers, string request, BackupWriter archive, Action<ProgressReport> report)
     {
         using var response = await servers.SendAsync(HttpMethod.Post, request);
         await RequireSuccessAsync(response, CancellationToken.None);
@@ -286,7 +286,7 @@ internal static class BackupCommands
         var isWriting = false;
         try
         {
-            return await new ArchiveReader(await response.Content.ReadAsStreamAsync()) { OnRecord = CopyAsync }
+            return await new BackupReader(await response.Content.ReadAsStreamAsync()) { OnRecord = CopyAsync }
                 .VerifyAsync(idle.Token);
         }
         catch (Exception failure)
@@ -297,11 +297,11 @@ internal static class BackupCommands
                 $"the download from {response.RequestMessage!.RequestUri} failed: {reason}", failure);
         }
 
-        async ValueTask CopyAsync(ArchiveReader reader)
+        async ValueTask CopyAsync(BackupReader reader)
         {
             if (reader.Kind == RecordKind.Progress)
             {
-                var progress = ArchiveFormat.Read<BackupProgress>(reader.Payload);
+                var progress = BackupFormat.Read<BackupProgress>(reader.Payload);
                 report(new(reader.Bytes, progress.Fraction, $"writing a backup ({progress.Activity})", progress.IsStep));
             }
 
@@ -339,7 +339,7 @@ internal static class BackupCommands
         using (response)
         {
             await RequireSuccessAsync(response, idle.Token);
-            return ArchiveFormat.Read<BackupManifest>(await response.Content.ReadAsByteArrayAsync(idle.Token));
+            return BackupFormat.Read<BackupManifest>(await response.Content.ReadAsByteArrayAsync(idle.Token));
         }
     }
 
@@ -350,12 +350,12 @@ internal static class BackupCommands
         using var request = new HttpRequestMessage(HttpMethod.Post, url);
         using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, idle.Token);
         await RequireSuccessAsync(response, idle.Token);
-        var records = new ArchiveReader(await response.Content.ReadAsStreamAsync(idle.Token));
+        var records = new BackupReader(await response.Content.ReadAsStreamAsync(idle.Token));
         BackupProgress? previous = null;
         while (await records.ReadAsync(idle.Token) == RecordKind.Progress)
         {
             idle.CancelAfter(IdleTimeout);
-            var progress = ArchiveFormat.Read<BackupProgress>(records.Payload);
+            var progress = BackupFormat.Read<BackupProgress>(records.Payload);
 
             // A repeated report only keeps the connection open, and the operator should see that the restore waits.
             if (progress != previous)
@@ -366,7 +366,7 @@ internal static class BackupCommands
             previous = progress;
         }
 
-        return ArchiveFormat.ReadManifest(records.Payload);
+        return BackupFormat.ReadManifest(records.Payload);
     }
 
     private static HttpRequestException MayBeIncomplete(Uri url, Exception failure) => new(
@@ -399,7 +399,7 @@ internal static class BackupCommands
         protected override async Task SerializeToStreamAsync(
             Stream stream, TransportContext? context, CancellationToken cancellationToken)
         {
-            await new ArchiveWriter(stream).WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken);
+            await new BackupWriter(stream).WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken);
             await using var counted = new ProgressStream(archive, archive.Length, report);
             archive.Position = 0;
             await using var decoded = codec.DecodeBackup(counted);

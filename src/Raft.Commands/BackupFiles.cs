@@ -86,7 +86,7 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
     /// <summary>Creates a private file without a name, so that even a killed process leaves nothing behind.</summary>
     private static async Task<FileStream> CreateTemporaryAsync()
     {
-        var path = Path.Combine(Path.GetTempPath(), $"raftctl-{Path.GetRandomFileName()}{ArchiveFormat.Extension}");
+        var path = Path.Combine(Path.GetTempPath(), $"raftctl-{Path.GetRandomFileName()}{BackupFormat.Extension}");
         await PrivateFiles.CreateStandalone(path).DisposeAsync();
         try
         {
@@ -100,12 +100,12 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
 
     /// <summary>Writes a new backup, which appears only when it is complete.</summary>
     /// <exception cref="IOException">It exists, or cannot be written.</exception>
-    public static async Task<T> WriteAsync<T>(string location, ObjectCodec codec, Func<ArchiveWriter, Task<T>> write)
+    public static async Task<T> WriteAsync<T>(string location, ObjectCodec codec, Func<BackupWriter, Task<T>> write)
     {
         var url = Locate(location);
         if (url.IsLocal)
         {
-            return await ArchiveWriter.WriteFileAsync(url.Path, codec, write);
+            return await BackupWriter.WriteFileAsync(url.Path, codec, write);
         }
 
         var (folder, key) = SplitObject(url);
@@ -116,7 +116,7 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
         }
 
         T result = default!;
-        await store.PutAsync(key, async output => result = await write(new ArchiveWriter(output)), CancellationToken.None);
+        await store.PutAsync(key, async output => result = await write(new BackupWriter(output)), CancellationToken.None);
         return result;
     }
 

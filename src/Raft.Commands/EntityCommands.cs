@@ -116,7 +116,7 @@ internal sealed class EntityCommands(ServerOptions options)
         archive.Position = 0;
         await using var decoded = codec.DecodeBackup(archive);
         var inspector = new BackupInspector(filter.Entity);
-        await foreach (var block in new ArchiveReader(decoded).BlocksOfAsync(group.Part, token))
+        await foreach (var block in new BackupReader(decoded).BlocksOfAsync(group.Part, token))
         {
             foreach (var item in inspector.Add(block).Where(IsIncluded))
             {

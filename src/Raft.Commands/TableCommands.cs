@@ -154,7 +154,7 @@ internal sealed class TableCommands(ServerOptions options)
         await using var archive = await BackupFiles.OpenSeekableAsync(file, parsed);
         try
         {
-            await foreach (var (group, row) in ArchiveRows.ReadAsync(archive, codec, onlyGroup, cancellationToken))
+            await foreach (var (group, row) in BackupRows.ReadAsync(archive, codec, onlyGroup, cancellationToken))
             {
                 tables.Add(row.Table);
                 if (only is null || row.Table == only)

@@ -60,7 +60,7 @@ internal interface IReplicaFiles
     /// <remarks>An entry's archive is never replaced. Only those of the latest entries are kept.</remarks>
     /// <param name="term">The term of the entry that sets the state aside.</param>
     /// <param name="index">The index of that entry.</param>
-    /// <param name="content">The bytes of a <see cref="QuarantineArchive"/>.</param>
+    /// <param name="content">The bytes of a <see cref="QuarantineBackup"/>.</param>
     IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content);
 
     /// <summary>Returns the size of the quarantine, in bytes.</summary>

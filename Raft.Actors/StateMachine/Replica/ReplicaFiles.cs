@@ -15,7 +15,7 @@ namespace Raft.Actors.StateMachine.Replica;
 internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : IReplicaFiles
 {
     public const string Quarantine = "quarantine";
-    public const int MaxArchives = 3;
+    public const int MaxBackups = 3;
 
     private const string StateName = "state";
     private const byte Format = 3;
@@ -30,7 +30,7 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
     private string CreatingPath => Path.Combine(directory, "state-creating");
 
     /// <summary>Returns the file name of an entry's archive. The names sort in log order.</summary>
-    public static string ArchiveName(long term, long index) =>
+    public static string BackupName(long term, long index) =>
         FormattableString.Invariant($"state-{term:D19}-{index:D19}.raftbackup");
 
     public ReplicaMarks ReadMarks()
@@ -164,7 +164,7 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
     public IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content)
     {
         var quarantine = CreateQuarantine();
-        var path = Path.Combine(quarantine, ArchiveName(term, index));
+        var path = Path.Combine(quarantine, BackupName(term, index));
         var partial = Path.Combine(quarantine, "state.partial");
 
         // A restart applies the entry again, to a state that it has recomputed. Clients saw the first one.
@@ -202,7 +202,7 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
         }
 
         var newestFirst = fileSystem.GetFiles(quarantine, "state-*.raftbackup").OrderDescending(StringComparer.Ordinal);
-        foreach (var outdated in newestFirst.Skip(MaxArchives))
+        foreach (var outdated in newestFirst.Skip(MaxBackups))
         {
             fileSystem.Delete(outdated);
         }

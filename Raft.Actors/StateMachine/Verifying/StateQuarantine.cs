@@ -23,7 +23,7 @@ internal sealed class StateQuarantine(
             return;
         }
 
-        var archive = new QuarantineArchive(
+        var archive = new QuarantineBackup(
             replica.Settings.Group, group, state.StateMachineName, state.LastApplied, state.Version, replica.Clock.Now)
         {
             LogTime = state.Sessions.Time,

@@ -59,7 +59,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         using var decoded = ObjectCodec.Unencrypted.DecodeBackup(backup);
         var notebook = new Notebook();
         using var restore = notebook.BeginRestore();
-        await foreach (var block in new ArchiveReader(decoded).BlocksOfAsync(manifest.Groups[0].Part, default))
+        await foreach (var block in new BackupReader(decoded).BlocksOfAsync(manifest.Groups[0].Part, default))
         {
             restore.Add(block);
         }

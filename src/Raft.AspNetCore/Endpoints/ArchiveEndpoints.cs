@@ -115,7 +115,7 @@ internal static class ArchiveEndpoints
 
         // As in a backup, a later failure is the last record, and also cuts the response short.
         var options = new BackupOptions { Groups = GroupsOf(target) };
-        return archive.ExportAsync(new ArchiveWriter(context.Response.Body), MomentOf(target), options, context.RequestAborted);
+        return archive.ExportAsync(new BackupWriter(context.Response.Body), MomentOf(target), options, context.RequestAborted);
     }
 
     private static async Task PreviewAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
@@ -135,7 +135,7 @@ internal static class ArchiveEndpoints
         var moment = MomentOf(target);
         context.Response.ContentType = "application/octet-stream";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
-        var records = new ArchiveWriter(context.Response.Body);
+        var records = new BackupWriter(context.Response.Body);
         var progress = new LatestProgress();
         var options = new BackupOptions { Groups = GroupsOf(target), Progress = progress };
         var aborted = context.RequestAborted;
@@ -144,15 +144,15 @@ internal static class ArchiveEndpoints
         {
             while (await Task.WhenAny(restoring, Task.Delay(ReportInterval, CancellationToken.None)) != restoring)
             {
-                await records.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(progress.Value), aborted);
+                await records.WriteAsync(RecordKind.Progress, BackupFormat.Write(progress.Value), aborted);
             }
 
-            await records.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(await restoring), aborted);
+            await records.WriteAsync(RecordKind.Manifest, BackupFormat.Write(await restoring), aborted);
         }
         catch (BackupException failure) when (context.Response.HasStarted)
         {
             // It also propagates and cuts the response short, or a client such as curl would report success.
-            await records.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), aborted);
+            await records.WriteAsync(RecordKind.Failure, BackupFormat.Write(failure.Message), aborted);
             throw;
         }
         finally

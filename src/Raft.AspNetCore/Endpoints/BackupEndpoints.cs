@@ -70,7 +70,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         // response short; otherwise a client such as curl would report success.
         try
         {
-            await client.WriteAsync(new ArchiveWriter(context.Response.Body), options, context.RequestAborted);
+            await client.WriteAsync(new BackupWriter(context.Response.Body), options, context.RequestAborted);
         }
         catch (BackupException failure) when (!context.Response.HasStarted)
         {
@@ -96,9 +96,9 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         (int Status, object Body) response;
         try
         {
-            var head = new ArchiveReader(body);
+            var head = new BackupReader(body);
             var manifest = await head.ReadAsync(aborted) == RecordKind.Manifest
-                ? ArchiveFormat.ReadManifest(head.Payload)
+                ? BackupFormat.ReadManifest(head.Payload)
                 : throw new InvalidDataException("the archive must be preceded by its manifest; use 'raftctl backup restore'");
             response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, body, options, aborted));
         }

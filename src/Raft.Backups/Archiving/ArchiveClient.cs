@@ -78,7 +78,7 @@ public sealed class ArchiveClient
         return manifest;
 
         async Task WriteAsync(Stream output) =>
-            manifest = await ExportAsync(new ArchiveWriter(output), target, options ?? new(), cancellationToken)
+            manifest = await ExportAsync(new BackupWriter(output), target, options ?? new(), cancellationToken)
                 .ConfigureAwait(false);
     }
 
@@ -189,7 +189,7 @@ public sealed class ArchiveClient
             : null;
 
     internal async Task<BackupManifest> ExportAsync(
-        ArchiveWriter backup, ArchiveTarget target, BackupOptions options, CancellationToken cancellationToken)
+        BackupWriter backup, ArchiveTarget target, BackupOptions options, CancellationToken cancellationToken)
     {
         var (readers, waiting) = await SelectAsync(target, options.Groups, cancellationToken).ConfigureAwait(false);
         var export = new ArchiveExport(backup, target, options.Progress, readers[0].Group.Time, cancellationToken)

@@ -6,7 +6,7 @@ namespace Raft.Backups.Archiving;
 
 /// <summary>Replays some groups' archives to a target, one at a time, and writes the results as an ordinary backup.</summary>
 internal sealed class ArchiveExport(
-    ArchiveWriter backup, ArchiveTarget target, IProgress<BackupProgress>? progress, TimeProvider time,
+    BackupWriter backup, ArchiveTarget target, IProgress<BackupProgress>? progress, TimeProvider time,
     CancellationToken cancellationToken)
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
@@ -24,7 +24,7 @@ internal sealed class ArchiveExport(
                 readers.Select(reader => reader.TranslateAsync(() => reader.SelectAsync(target, cancellationToken)))))
                 .ConfigureAwait(false);
             var id = readers[0].Group.Client.Environment.NewGuid();
-            await backup.WriteAsync(RecordKind.Header, ArchiveFormat.Write(id), cancellationToken).ConfigureAwait(false);
+            await backup.WriteAsync(RecordKind.Header, BackupFormat.Write(id), cancellationToken).ConfigureAwait(false);
             var groups = new List<BackupGroup>();
             foreach (var (reader, point) in readers.Zip(points))
             {
@@ -34,13 +34,13 @@ internal sealed class ArchiveExport(
 
             var times = groups.ConvertAll(group => target.Time ?? group.Part.Time!.Value);
             var manifest = new BackupManifest(id, times.Min(), times.Max(), [.. groups]);
-            await backup.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
+            await backup.WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
             return manifest;
         }
         catch (BackupException failure) when (backup.Bytes > 0)
         {
             // If the backup's own stream has failed, this write fails too, and must not hide the cause.
-            await backup.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), cancellationToken).AsTask()
+            await backup.WriteAsync(RecordKind.Failure, BackupFormat.Write(failure.Message), cancellationToken).AsTask()
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
@@ -165,7 +165,7 @@ internal sealed class ArchiveExport(
                 }
 
                 progress?.Report(_progress);
-                await backup.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(_progress), cancellationToken)
+                await backup.WriteAsync(RecordKind.Progress, BackupFormat.Write(_progress), cancellationToken)
                     .ConfigureAwait(false);
             }
         }

@@ -36,9 +36,9 @@ internal static class BaseFormat
         Func<ReadOnlyMemory<byte>, long>? readLastOffset, Func<BlockDigest, long?, Task<BackupGroup>> describeAsync,
         CancellationToken cancellationToken)
     {
-        var records = new ArchiveWriter(output);
-        await records.WriteAsync(RecordKind.Header, ArchiveFormat.Write(id), cancellationToken).ConfigureAwait(false);
-        await records.WriteAsync(RecordKind.Part, ArchiveFormat.Write(header), cancellationToken).ConfigureAwait(false);
+        var records = new BackupWriter(output);
+        await records.WriteAsync(RecordKind.Header, BackupFormat.Write(id), cancellationToken).ConfigureAwait(false);
+        await records.WriteAsync(RecordKind.Part, BackupFormat.Write(header), cancellationToken).ConfigureAwait(false);
         var separators = 0;
         var state = default(BlockDigest);
         long? lastOffset = null;
@@ -60,7 +60,7 @@ internal static class BaseFormat
         var group = await describeAsync(state, lastOffset).ConfigureAwait(false);
         var time = group.Part.Time!.Value;
         var manifest = new BackupManifest(id, time, time, [group]);
-        await records.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
+        await records.WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Reads and verifies a whole base, and returns the group in its manifest.</summary>
@@ -68,7 +68,7 @@ internal static class BaseFormat
     public static async Task<BackupGroup> ReadAsync(
         Stream input, string key, Func<BaseHeader, ReadOnlyMemory<byte>, Task>? onBlock, CancellationToken cancellationToken)
     {
-        var records = new ArchiveReader(input);
+        var records = new BackupReader(input);
         var header = await ReadHeaderAsync(records, key, cancellationToken).ConfigureAwait(false);
         while (await records.ReadAsync(cancellationToken).ConfigureAwait(false) != RecordKind.Manifest)
         {
@@ -85,7 +85,7 @@ internal static class BaseFormat
         return (await records.VerifyAsync(cancellationToken).ConfigureAwait(false)).Groups[0];
     }
 
-    public static async Task<BaseHeader> ReadHeaderAsync(ArchiveReader records, string key, CancellationToken cancellationToken)
+    public static async Task<BaseHeader> ReadHeaderAsync(BackupReader records, string key, CancellationToken cancellationToken)
     {
         await records.ReadAsync(cancellationToken).ConfigureAwait(false);
         if (await records.ReadAsync(cancellationToken).ConfigureAwait(false) != RecordKind.Part || records.Payload.IsEmpty)
@@ -93,7 +93,7 @@ internal static class BaseFormat
             throw new InvalidDataException("it is a backup, and no base of a log archive");
         }
 
-        var header = ArchiveFormat.Read<BaseHeader>(records.Payload);
+        var header = BackupFormat.Read<BaseHeader>(records.Payload);
         SegmentFormat.RequireKey(header.Key, key);
         return header;
     }

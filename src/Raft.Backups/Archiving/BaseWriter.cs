@@ -19,7 +19,7 @@ internal sealed class BaseWriter(ArchivedGroup group, TimelineFolder folder, App
     public async Task<StoredBase> WriteAsync(CancellationToken stopping)
     {
         var options = new BackupOptions { RetryTimeout = RetryTimeout };
-        var run = new BackupRun(new ArchiveWriter(Stream.Null), options, groups: 1, group.Time, stopping) { Group = group.Name };
+        var run = new BackupRun(new BackupWriter(Stream.Null), options, groups: 1, group.Time, stopping) { Group = group.Name };
         StoredBase stored = null!;
         await run.RetryAsync(async attempt =>
         {

@@ -248,7 +248,7 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
                 }
 
                 // The reader of the backup reports any other beginning, and no key would help with that.
-                if (magic.SequenceEqual(ArchiveRecords.Magic[..^1]))
+                if (magic.SequenceEqual(BackupRecords.Magic[..^1]))
                 {
                     codec.RequireUnencryptedAllowed();
                 }

@@ -36,7 +36,7 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
 
         archive.Position = 0;
         using var decoded = codec.DecodeBackup(archive);
-        var reader = new ArchiveReader(decoded);
+        var reader = new BackupReader(decoded);
         var machine = await LoadAsync(reader.BlocksOfAsync(group.Part, cancellationToken)).ConfigureAwait(false);
         Check(machine, cancellationToken);
         return _findings > MaxProblems ? [.. _problems.Take(MaxProblems), $"{_findings} findings in all"] : _problems;

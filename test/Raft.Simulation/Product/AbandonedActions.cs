@@ -31,7 +31,7 @@ internal static class AbandonedActions
         run.Cluster.Spawn(new StepRun(run.Cluster, new Step(next, run.Random.NextBits())).RunAsync);
     }
 
-    /// <summary>Breaks off an upload. Half of the time, the restore of a later archive must then succeed.</summary>
+    /// <summary>Breaks off an upload. Half of the time, the restore of a later backup must then succeed.</summary>
     private static async Task AbandonRestoreAsync(StepRun run, Service service)
     {
         service.IsRewinding = true;
@@ -61,10 +61,10 @@ internal static class AbandonedActions
 
     private static async Task AbandonBackupAsync(StepRun run, Service service)
     {
-        // A small state is read completely before the first write to the archive, so this tool dies before it reads.
+        // A small state is read completely before the first write to the backup, so this tool dies before it reads.
         if (service is not EntityService)
         {
-            var killed = new BackupRun(new ArchiveWriter(Stream.Null), new BackupOptions(), groups: 1, run.Cluster.Time, default);
+            var killed = new BackupRun(new BackupWriter(Stream.Null), new BackupOptions(), groups: 1, run.Cluster.Time, default);
             await run.Cluster.TryAsync(StateExport.OpenAsync(run.Cluster.World.System, service.Admin, default, 0, killed));
             return;
         }
@@ -156,9 +156,9 @@ internal static class AbandonedActions
         cluster.Spawn(new StepRun(cluster, new Step(cut, run.Random.NextBits())).RunAsync);
     }
 
-    private static async Task<Archive?> TryBackUpAsync(Service service)
+    private static async Task<BackupFile?> TryBackUpAsync(Service service)
     {
-        var writing = Archive.WriteAsync(service.Cluster, [service]);
+        var writing = BackupFile.WriteAsync(service.Cluster, [service]);
         return await service.Cluster.TryAsync(writing) ? await writing : null;
     }
 

@@ -150,7 +150,7 @@ internal sealed class BackupRules(Service service)
         }
     }
 
-    private Task<bool> BackUpAsync() => Cluster.TryAsync(Archive.WriteAsync(Cluster, [service]));
+    private Task<bool> BackUpAsync() => Cluster.TryAsync(BackupFile.WriteAsync(Cluster, [service]));
 
     /// <summary>One replica's hash, and the facts that decide whether it counts.</summary>
     private sealed record Report(ServerId Server, JournalIdentity Journal, StateHash Hash, bool IsCopy, bool IsDisputed);

@@ -27,7 +27,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
     }
 
     /// <summary>Whether the replica has ever begun to save a state in memory.</summary>
-    public bool HasBegunArchive { get; private set; }
+    public bool HasBegunBackup { get; private set; }
 
     /// <summary>Whether the state on disk was written since the last one was set aside.</summary>
     public bool HasNewState { get; set; } = true;
@@ -62,7 +62,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
 
     public IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content)
     {
-        HasBegunArchive = true;
+        HasBegunBackup = true;
         var setAside = (_replica.Server.StateMachine as Ledger)?.State;
         return Write();
 
@@ -70,7 +70,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
         {
             // Without a pause between the steps, a killed process leaves no file open.
             var written = _files.QuarantineSnapshot(term, index, content).Sum();
-            Inspect(Path.Combine(Directory, ReplicaFiles.Quarantine, ReplicaFiles.ArchiveName(term, index)), setAside);
+            Inspect(Path.Combine(Directory, ReplicaFiles.Quarantine, ReplicaFiles.BackupName(term, index)), setAside);
             yield return written;
         }
     }
@@ -96,7 +96,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
         var bytes = ReadOrEmpty(path);
         var isNew = _archives.TryAdd(path, bytes);
         _replica.Cluster.Coverage.Add(isNew ? "archive quarantined" : "quarantine replayed");
-        foreach (var (kept, original) in _archives.TakeLast(ReplicaFiles.MaxArchives))
+        foreach (var (kept, original) in _archives.TakeLast(ReplicaFiles.MaxBackups))
         {
             Require(original.Length > 0 && ReadOrEmpty(kept).SequenceEqual(original), "a quarantined state was lost or replaced");
         }
@@ -113,7 +113,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
         using var stream = new MemoryStream(archive);
         var manifest = await BackupClient.VerifyAsync(stream);
         stream.Position = 0;
-        var blocks = await new ArchiveReader(stream).BlocksOfAsync(manifest.Groups[0].Part, default)
+        var blocks = await new BackupReader(stream).BlocksOfAsync(manifest.Groups[0].Part, default)
             .Select(static block => block.ToArray()).ToListAsync();
         Require(setAside is null || setAside.IsEncodedIn(blocks), "the quarantine lacks the state that was set aside");
     }

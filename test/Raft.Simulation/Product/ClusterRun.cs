@@ -292,7 +292,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         cluster.Kill(Services[0].Group.Leader!.Id);
         await CheckProgressAsync();
         await RoutineActions.VerifyAsync(Services[0].Group);
-        await Archive.WriteAsync(cluster, Services);
+        await BackupFile.WriteAsync(cluster, Services);
     }
 
     private async Task RequireAsync(TimeSpan bound, Func<Service, string?> findProblem)

@@ -19,10 +19,10 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name) :
         ? _expiring!.FindUnfinished()
         : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
 
-    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive)
+    public override long[] Read(KeyHistory key, List<byte[]> blocks, BackupFile backup)
     {
-        _expiring?.OnBackupRead(archive);
-        return base.Read(key, blocks, archive);
+        _expiring?.OnBackupRead(backup);
+        return base.Read(key, blocks, backup);
     }
 
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new KeyValueStateMachine(feed);

@@ -49,7 +49,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
         });
     }
 
-    public void OnBackupRead(Archive archive) => _backupTimes.TryAdd(archive.Lists, Cluster.Now);
+    public void OnBackupRead(BackupFile backup) => _backupTimes.TryAdd(backup.Lists, Cluster.Now);
 
     public string? FindUnfinished() => _watched.FirstOrDefault() is { } key
         ? $"a key has not expired, or a watch has missed its expiry; {key}"

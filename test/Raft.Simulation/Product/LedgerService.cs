@@ -53,12 +53,12 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, Ledge
         }
     }
 
-    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive)
+    public override long[] Read(KeyHistory key, List<byte[]> blocks, BackupFile backup)
     {
         var page = PageOf(Load(blocks).Query(key.Name));
         if (Find(page.Divergence) is { IsAccepted: false } divergence)
         {
-            archive.Divergences.Add(divergence);
+            backup.Divergences.Add(divergence);
         }
 
         return page.List;

@@ -25,7 +25,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, $"{service.Name} archive");
     private readonly Dictionary<ServerId, Process> _processes = [];
     private readonly List<(TimeSpan At, History History, long Index)> _applied = [];
-    private readonly List<(History History, Archive Backup)> _backups = [];
+    private readonly List<(History History, BackupFile Backup)> _backups = [];
     private bool _isClosing;
     private bool _mustWait;
     private bool _isRestoringLoss;
@@ -295,18 +295,18 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
                 continue;
             }
 
-            var writing = Archive.WriteAsync(Cluster, [service]);
+            var writing = BackupFile.WriteAsync(Cluster, [service]);
             if (await Cluster.TryAsync(writing) && history == CurrentHistory)
             {
                 _backups.Add((history, await writing));
-                await ReplayBackupAsync(_random.Pick<(History, Archive)>([.. _backups]), Connect());
+                await ReplayBackupAsync(_random.Pick<(History, BackupFile)>([.. _backups]), Connect());
                 await ReplayTimeAsync(Connect());
             }
         }
     }
 
     /// <summary>Replays to the index of a backup, if a period has it, and returns the result.</summary>
-    private async Task<Archive?> ReplayBackupAsync((History History, Archive Backup) sample, IObjectStore store)
+    private async Task<BackupFile?> ReplayBackupAsync((History History, BackupFile Backup) sample, IObjectStore store)
     {
         if (sample.Backup is not { Index: var index } backup)
         {
@@ -360,14 +360,14 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     }
 
     /// <summary>Replays the archive. Returns null if that is refused for a reason that the faults explain.</summary>
-    private async Task<Archive?> TryExportAsync(ArchiveTarget target, IObjectStore store)
+    private async Task<BackupFile?> TryExportAsync(ArchiveTarget target, IObjectStore store)
     {
         using var stream = new MemoryStream();
-        var export = new ArchiveExport(new ArchiveWriter(stream), target, progress: null, Cluster.Time, default);
+        var export = new ArchiveExport(new BackupWriter(stream), target, progress: null, Cluster.Time, default);
         try
         {
             var manifest = await export.RunAsync([ReaderOn(store)]);
-            return await Archive.ReadAsync(stream.ToArray(), service, manifest);
+            return await BackupFile.ReadAsync(stream.ToArray(), service, manifest);
         }
         catch (BackupException refused)
         {

@@ -10,21 +10,21 @@ internal static class RecoveryActions
 
     public static async Task RestoreAsync(StepRun run)
     {
-        if (PickService(run, static _ => true) is { } service && PickArchive(run, service) is { } archive)
+        if (PickService(run, static _ => true) is { } service && PickBackup(run, service) is { } backup)
         {
-            await RestoreAsync(run, service, archive);
+            await RestoreAsync(run, service, backup);
         }
     }
 
-    public static async Task RestoreAsync(StepRun run, Service service, Archive archive)
+    public static async Task RestoreAsync(StepRun run, Service service, BackupFile backup)
     {
         var pausing = run.Random.Chance(0.4) ? (service as TypedService)?.Operator : null;
         await ExclusivelyAsync(run, service, () => pausing?.WhilePausedAsync(ReplaceAsync) ?? ReplaceAsync());
 
         async Task ReplaceAsync()
         {
-            var rewind = BeginRewind(service, key => archive.Lists[key]);
-            var outcome = await TryRestoreAsync(service, archive, new RestoreOptions());
+            var rewind = BeginRewind(service, key => backup.Lists[key]);
+            var outcome = await TryRestoreAsync(service, backup, new RestoreOptions());
             if (outcome == RaftOutcome.NotDone)
             {
                 service.Rewinds.Remove(rewind);
@@ -33,15 +33,15 @@ internal static class RecoveryActions
 
             if (outcome == RaftOutcome.Unknown)
             {
-                await RepeatRestoreAsync(service, archive, new RestoreOptions());
+                await RepeatRestoreAsync(service, backup, new RestoreOptions());
             }
 
-            await EndRestoreAsync(service, rewind, archive);
+            await EndRestoreAsync(service, rewind, backup);
         }
     }
 
-    /// <summary>Restores a damaged archive, another state machine's, or one that the state machine cannot read.</summary>
-    public static async Task RestoreWrongArchiveAsync(StepRun run)
+    /// <summary>Restores a damaged backup, another state machine's, or one that the state machine cannot read.</summary>
+    public static async Task RestoreWrongBackupAsync(StepRun run)
     {
         var cluster = run.Cluster;
         if (PickService(run, static _ => true) is not { } service)
@@ -50,22 +50,22 @@ internal static class RecoveryActions
         }
 
         run.Begin(service.Name);
-        var archive = PickArchive(run, service);
+        var backup = PickBackup(run, service);
         var options = new RestoreOptions { IsDryRun = run.Random.Chance(0.2) };
-        if (archive is not null && run.Random.Chance(0.3))
+        if (backup is not null && run.Random.Chance(0.3))
         {
-            var position = run.Random.Next(archive.Bytes.Length);
-            var bytes = archive.Bytes.ToArray();
+            var position = run.Random.Next(backup.Bytes.Length);
+            var bytes = backup.Bytes.ToArray();
             bytes[position] ^= 0x04;
-            archive = new Archive(run.Random.Chance(0.5) ? bytes : bytes[..position], []);
+            backup = new BackupFile(run.Random.Chance(0.5) ? bytes : bytes[..position], []);
         }
         else
         {
-            archive = await GetForeignArchiveAsync(run);
-            options = options with { SourceGroup = archive.Services[0].Name };
+            backup = await GetForeignBackupAsync(run);
+            options = options with { SourceGroup = backup.Services[0].Name };
         }
 
-        if (await TryRestoreAsync(service, archive, options) is var outcome && outcome != RaftOutcome.NotDone)
+        if (await TryRestoreAsync(service, backup, options) is var outcome && outcome != RaftOutcome.NotDone)
         {
             cluster.Report($"a wrong archive was not refused; {outcome} for {service.Name} from {options.SourceGroup}");
         }
@@ -73,7 +73,7 @@ internal static class RecoveryActions
 
     public static async Task RestoreIntoNewClusterAsync(StepRun run)
     {
-        if (PickService(run, static _ => true) is not { } service || PickArchive(run, service) is not { } archive)
+        if (PickService(run, static _ => true) is not { } service || PickBackup(run, service) is not { } backup)
         {
             return;
         }
@@ -83,8 +83,8 @@ internal static class RecoveryActions
             await CloseAsync(service);
             var rewind = BeginRewind(service, static _ => []);
             service.Deploy();
-            await RepeatRestoreAsync(service, archive, new RestoreOptions());
-            await EndRestoreAsync(service, rewind, archive);
+            await RepeatRestoreAsync(service, backup, new RestoreOptions());
+            await EndRestoreAsync(service, rewind, backup);
         });
     }
 
@@ -139,7 +139,7 @@ internal static class RecoveryActions
             await run.WaitAsync();
             if (run.Random.Chance(0.2))
             {
-                await run.Cluster.TryAsync(Archive.WriteAsync(run.Cluster, [service], allowsStale: true));
+                await run.Cluster.TryAsync(BackupFile.WriteAsync(run.Cluster, [service], allowsStale: true));
             }
 
             group.Accept(survivor.Id);
@@ -157,8 +157,8 @@ internal static class RecoveryActions
     public static Service? PickService(StepRun run, Func<Service, bool> isSuitable) =>
         run.Pick(run.Cluster.Services.Where(service => !service.IsRewinding && isSuitable(service)));
 
-    private static Archive? PickArchive(StepRun run, Service service) =>
-        run.Pick(run.Cluster.Archives.Where(archive => archive.Services.Contains(service)));
+    private static BackupFile? PickBackup(StepRun run, Service service) =>
+        run.Pick(run.Cluster.BackupFiles.Where(backup => backup.Services.Contains(service)));
 
     public static bool CanBeLost(ReplicaGroup group) =>
         group.Voters.Count >= 3 && group.Service.Hosts.InitialConfiguration.IsEmpty && group.Service.Group == group;
@@ -211,35 +211,35 @@ internal static class RecoveryActions
         process.StartProcess();
     }
 
-    public static async Task RepeatRestoreAsync(Service service, Archive archive, RestoreOptions options)
+    public static async Task RepeatRestoreAsync(Service service, BackupFile backup, RestoreOptions options)
     {
-        while (await TryRestoreAsync(service, archive, options) != RaftOutcome.Done)
+        while (await TryRestoreAsync(service, backup, options) != RaftOutcome.Done)
         {
             await service.Cluster.DelayAsync(TimeSpan.FromSeconds(1));
         }
     }
 
-    private static async Task<RaftOutcome> TryRestoreAsync(Service service, Archive archive, RestoreOptions options)
+    private static async Task<RaftOutcome> TryRestoreAsync(Service service, BackupFile backup, RestoreOptions options)
     {
-        // The archive says that it is unconfirmed, and the operator takes it anyway.
-        archive.Divergences.ForEach(static divergence => divergence.IsAccepted = true);
+        // The backup says that it is unconfirmed, and the operator takes it anyway.
+        backup.Divergences.ForEach(static divergence => divergence.IsAccepted = true);
         service.Archiving?.AllowOpening();
         var client = new BackupClient(service.Cluster.Services.Select(static one => one.Backup));
         try
         {
-            using var stream = new MemoryStream(archive.Bytes);
+            using var stream = new MemoryStream(backup.Bytes);
             await client.RestoreAsync(stream, options with { Groups = [service.Name], RetryTimeout = RetryTimeout });
             service.Cluster.Coverage.Count("restored", service.Name);
             return RaftOutcome.Done;
         }
-        catch (InvalidDataException) when (archive.Services.Count == 0)
+        catch (InvalidDataException) when (backup.Services.Count == 0)
         {
             return RaftOutcome.NotDone;
         }
         catch (BackupException failed)
         {
             service.Cluster.Trace("restore", failed.Message);
-            if (archive.Services.Contains(service) && failed.Message.Contains("snapshot's checksum", StringComparison.Ordinal))
+            if (backup.Services.Contains(service) && failed.Message.Contains("snapshot's checksum", StringComparison.Ordinal))
             {
                 service.Cluster.Report($"an intact archive arrived damaged; {failed.Message}");
             }
@@ -248,18 +248,18 @@ internal static class RecoveryActions
         }
     }
 
-    public static async Task EndRestoreAsync(Service service, Rewind rewind, Archive archive)
+    public static async Task EndRestoreAsync(Service service, Rewind rewind, BackupFile backup)
     {
         rewind.End = service.Cluster.Now;
         await service.Cluster.DelayAsync(TimeSpan.Zero);
-        rewind.Restored = archive.Lists;
+        rewind.Restored = backup.Lists;
         foreach (var key in service.Keys)
         {
-            key.Require(archive.Lists[key]);
+            key.Require(backup.Lists[key]);
         }
     }
 
-    private static async Task<Archive> GetForeignArchiveAsync(StepRun run)
+    private static async Task<BackupFile> GetForeignBackupAsync(StepRun run)
     {
         var cluster = run.Cluster;
         var foreign = cluster.ForeignService;
@@ -272,11 +272,11 @@ internal static class RecoveryActions
             foreign.Hosts.Heal();
             await cluster.UntilAsync(() => foreign.FindStalled(TimeSpan.FromTicks(1)) is null);
             foreign.IsClosed = true;
-            await Archive.WriteAsync(cluster, [foreign]);
+            await BackupFile.WriteAsync(cluster, [foreign]);
             foreign.Hosts.Processes.ForEach(static process => process.Kill());
         }
 
-        await cluster.UntilAsync(() => PickArchive(run, foreign) is not null);
-        return PickArchive(run, foreign)!;
+        await cluster.UntilAsync(() => PickBackup(run, foreign) is not null);
+        return PickBackup(run, foreign)!;
     }
 }

@@ -149,7 +149,7 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
 
         // A state machine that throws instead of taking a snapshot leaves nothing to save.
         var mustSave = service is LedgerService { IsDurable: false } && replica.CallbackFailures == 0;
-        if (isOutvoted && mustSave && !replica.Files.HasBegunArchive)
+        if (isOutvoted && mustSave && !replica.Files.HasBegunBackup)
         {
             Cluster.Report($"an outvoted state was not quarantined; {Name} {replica}");
         }

@@ -13,7 +13,7 @@ internal static class RoutineActions
     {
         var cluster = run.Cluster;
         run.Begin();
-        await cluster.TryAsync(Archive.WriteAsync(cluster, cluster.Services, allowsStale: run.Random.Chance(0.3)));
+        await cluster.TryAsync(BackupFile.WriteAsync(cluster, cluster.Services, allowsStale: run.Random.Chance(0.3)));
     }
 
     public static async Task VerifyAsync(StepRun run)

@@ -133,8 +133,8 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     public virtual long[] Peek(Replica replica, KeyHistory key) =>
         QueryOn(replica, key) is { } result ? Decode(result) : [];
 
-    /// <summary>Reads a key from the blocks of its part in an archive.</summary>
-    public virtual long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>
+    /// <summary>Reads a key from the blocks of its part in a backup.</summary>
+    public virtual long[] Read(KeyHistory key, List<byte[]> blocks, BackupFile backup) =>
         Decode(Load(blocks).Query(QueryOf(key))!);
 
     protected IStateMachine Load(List<byte[]> blocks)
@@ -169,7 +169,7 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     protected RaftClient Connect(RaftClientSettings settings) =>
         RaftClient.Start(System, settings, $"{name}-client-{cluster.NextNumber()}");
 
-    /// <summary>Creates the state machine of a replica. The replica is null for an archive.</summary>
+    /// <summary>Creates the state machine of a replica. The replica is null for a backup.</summary>
     protected abstract IStateMachine NewMachine(Replica? replica, ChangeFeed feed);
 
     protected abstract void StartClients();

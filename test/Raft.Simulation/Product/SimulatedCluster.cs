@@ -59,13 +59,13 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public List<Service> Services { get; } = [];
 
-    /// <summary>A service of another cluster, whose archive an operator restores by mistake; null until then.</summary>
+    /// <summary>A service of another cluster, whose backup an operator restores by mistake; null until then.</summary>
     public Service? ForeignService { get; set; }
 
     /// <summary>The servers of each <see cref="ClusterCopy"/>.</summary>
     public List<SimulatedHosts> Copies { get; } = [];
 
-    public List<Archive> Archives { get; } = [];
+    public List<BackupFile> BackupFiles { get; } = [];
 
     public IEnumerable<ReplicaGroup> Groups => Services.Select(static service => service.Group);
 

@@ -30,7 +30,7 @@ internal static class StagedRaces
         }
 
         var startedAt = cluster.Now;
-        var backup = cluster.TryAsync(Archive.WriteAsync(cluster, [service]));
+        var backup = cluster.TryAsync(BackupFile.WriteAsync(cluster, [service]));
         await PollAsync(cluster, () => exporter.DivergedViewAt > startedAt);
         await cluster.DelayAsync(run.Random.Between(TimeSpan.Zero, 3 * cluster.Plan.Group.Network.MaxDelay));
         if (cluster.Plan.FragileServers == 1 && !cluster.IsHealed && service.Group.CanLose(exporter.Id))

@@ -47,7 +47,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("unversioned release", IsFault: false, UnversionedRelease.RunAsync),
         new("abandon", IsFault: false, AbandonedActions.RunAsync),
         new("restore", IsFault: false, RecoveryActions.RestoreAsync),
-        new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongArchiveAsync),
+        new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongBackupAsync),
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
         new("archive restore", IsFault: false, LogArchiving.RestoreMomentAsync),
         new("archived loss", IsFault: false, LogArchiving.LoseClusterAsync),

@@ -80,7 +80,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name) : Serv
 
     public override long[] Peek(Replica replica, KeyHistory key) => [.. ReadFolder(FindMachine(replica), key).Writes];
 
-    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>
+    public override long[] Read(KeyHistory key, List<byte[]> blocks, BackupFile backup) =>
         [.. ReadFolder((TypedStateMachine)Load(blocks), key).Writes];
 
     /// <summary>Sends a new write, and judges its result or failure.</summary>

@@ -116,7 +116,7 @@ internal sealed class ReplicaWorkload
     private void WriteArchive()
     {
         var archive = _server.DrawBytes(1500);
-        var path = Path.Combine(Directory, ReplicaFiles.Quarantine, ReplicaFiles.ArchiveName(1, ++_checks));
+        var path = Path.Combine(Directory, ReplicaFiles.Quarantine, ReplicaFiles.BackupName(1, ++_checks));
         _archives.Add((path, archive, false));
         var blocks = archive.Chunk(700).Select(static block => new ReadOnlyMemory<byte>(block));
         Require(_files.QuarantineSnapshot(1, _checks, blocks).Sum() == archive.Length, "the archive was not written completely");
@@ -158,7 +158,7 @@ internal sealed class ReplicaWorkload
             _outvoted is null || _outvoted == quarantined || _outvoted == Fingerprint(State),
             "the outvoted state was destroyed before its repair ended");
         Require(_quarantined is null || _quarantined == quarantined, "the quarantine lacks the state that it acknowledged");
-        foreach (var (path, bytes, isAcknowledged) in _archives.TakeLast(ReplicaFiles.MaxArchives))
+        foreach (var (path, bytes, isAcknowledged) in _archives.TakeLast(ReplicaFiles.MaxBackups))
         {
             var exists = _fileSystem.FileExists(path);
             Require(exists || !isAcknowledged, "the quarantine lacks the archive that it acknowledged");

@@ -15,10 +15,10 @@ public sealed class ConfirmationTests
         {
             await DivergeAsync(service.Group.Leader!);
 
-            var archive = await Archive.WriteAsync(cluster, [service]);
+            var backup = await BackupFile.WriteAsync(cluster, [service]);
 
-            Assert.True(archive.IsConfirmed);
-            Assert.Empty(archive.Divergences);
+            Assert.True(backup.IsConfirmed);
+            Assert.Empty(backup.Divergences);
         });
 
     [Theory]
@@ -30,10 +30,10 @@ public sealed class ConfirmationTests
         Run(feature, async (cluster, service) =>
         {
             cluster.Kill(N3);
-            Assert.True((await Archive.WriteAsync(cluster, [service])).IsConfirmed);
+            Assert.True((await BackupFile.WriteAsync(cluster, [service])).IsConfirmed);
 
             cluster.Kill(N2);
-            Assert.False((await Archive.WriteAsync(cluster, [service], allowsStale: true)).IsConfirmed);
+            Assert.False((await BackupFile.WriteAsync(cluster, [service], allowsStale: true)).IsConfirmed);
         });
 
     [Theory]
@@ -63,7 +63,7 @@ public sealed class ConfirmationTests
                 () => service.Admin.RequestAsync<IRaftReply>(new RemoveServer(copy.Id)));
             Assert.Contains("would lose its quorum", removal.Message, StringComparison.Ordinal);
             Assert.DoesNotContain(good.Id, service.Divergences[0].Holders);
-            Assert.False((await Archive.WriteAsync(cluster, [service])).IsConfirmed);
+            Assert.False((await BackupFile.WriteAsync(cluster, [service])).IsConfirmed);
             Assert.Equal(diverged.Id, (await RoutineActions.VerifyAsync(group, diverged.Id)).Source);
             await cluster.UntilAsync(() => service.Divergences[0].Holders.Contains(good.Id));
             Assert.Equal(service.IsDurable, cluster.Coverage.Counts.ContainsKey("state quarantined"));
@@ -151,12 +151,12 @@ public sealed class ConfirmationTests
     [Trait("Category", LongTest.Category)]
     public void Dry_run_does_not_cancel_a_concurrent_restore_of_the_same_archive() => Run("locks", async (cluster, service) =>
     {
-        var archive = await Archive.WriteAsync(cluster, [service]);
+        var backup = await BackupFile.WriteAsync(cluster, [service]);
         var client = new BackupClient([service.Backup]);
-        var dryRun = client.RestoreAsync(new MemoryStream(archive.Bytes), new RestoreOptions { IsDryRun = true });
+        var dryRun = client.RestoreAsync(new MemoryStream(backup.Bytes), new RestoreOptions { IsDryRun = true });
         await cluster.DelayAsync(TimeSpan.FromMilliseconds(50));
 
-        await client.RestoreAsync(new MemoryStream(archive.Bytes));
+        await client.RestoreAsync(new MemoryStream(backup.Bytes));
 
         await dryRun;
     });
@@ -199,12 +199,12 @@ public sealed class ConfirmationTests
             var start = cluster.Now;
             ledger.IsUnstorable = static _ => true;
 
-            var failure = await Assert.ThrowsAsync<BackupException>(() => Archive.WriteAsync(cluster, [service]));
+            var failure = await Assert.ThrowsAsync<BackupException>(() => BackupFile.WriteAsync(cluster, [service]));
 
             Assert.Contains("a member has no serializer", failure.Message, StringComparison.Ordinal);
             Assert.InRange(cluster.Now - start, TimeSpan.Zero, TimeSpan.FromSeconds(2));
             ledger.IsUnstorable = static replica => replica == replica.Group.Leader;
-            Assert.True((await Archive.WriteAsync(cluster, [service])).IsConfirmed);
+            Assert.True((await BackupFile.WriteAsync(cluster, [service])).IsConfirmed);
             ledger.IsUnstorable = static _ => false;
         });
 }

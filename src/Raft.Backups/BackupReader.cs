@@ -8,9 +8,9 @@ namespace Raft.Backups;
 
 /// <summary>
 /// Reads the records of an archive in order, and verifies each before returning it. Methods throw
-/// <see cref="InvalidDataException"/> if the archive is truncated or damaged. See <see cref="ArchiveRecords"/>.
+/// <see cref="InvalidDataException"/> if the archive is truncated or damaged. See <see cref="BackupRecords"/>.
 /// </summary>
-internal sealed class ArchiveReader(Stream input)
+internal sealed class BackupReader(Stream input)
 {
     private readonly List<BlockDigest> _parts = [];
     private byte[] _buffer = new byte[64 * 1024];
@@ -26,7 +26,7 @@ internal sealed class ArchiveReader(Stream input)
     public ReadOnlyMemory<byte> Payload { get; private set; }
 
     /// <summary>Called after each record has been read.</summary>
-    public Func<ArchiveReader, ValueTask>? OnRecord { get; init; }
+    public Func<BackupReader, ValueTask>? OnRecord { get; init; }
 
     /// <summary>Reads the whole archive, and returns its manifest.</summary>
     /// <exception cref="BackupException">The archive ends with the reason why its backup failed.</exception>
@@ -46,7 +46,7 @@ internal sealed class ArchiveReader(Stream input)
             await ReadAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        var manifest = ArchiveFormat.ReadManifest(Payload);
+        var manifest = BackupFormat.ReadManifest(Payload);
         foreach (var part in manifest.Groups.Select(static group => group.Part))
         {
             if (part.Number > _parts.Count || _parts[part.Number - 1] != part.Digest)
@@ -89,14 +89,14 @@ internal sealed class ArchiveReader(Stream input)
     {
         if (Bytes == 0)
         {
-            CheckMagic((await FillAsync(ArchiveRecords.Magic.Length, cancellationToken).ConfigureAwait(false)).Span);
+            CheckMagic((await FillAsync(BackupRecords.Magic.Length, cancellationToken).ConfigureAwait(false)).Span);
         }
 
         var start = Bytes;
-        var prefix = await FillAsync(ArchiveRecords.PrefixBytes, cancellationToken).ConfigureAwait(false);
+        var prefix = await FillAsync(BackupRecords.PrefixBytes, cancellationToken).ConfigureAwait(false);
         var kind = (RecordKind)prefix.Span[0];
         var length = BinaryPrimitives.ReadInt32LittleEndian(prefix.Span[1..]);
-        if (length is < 0 or > ArchiveFormat.MaxPayloadBytes)
+        if (length is < 0 or > BackupFormat.MaxPayloadBytes)
         {
             throw Damaged(start);
         }
@@ -125,7 +125,7 @@ internal sealed class ArchiveReader(Stream input)
 
     private static void CheckMagic(ReadOnlySpan<byte> start)
     {
-        var magic = ArchiveRecords.Magic;
+        var magic = BackupRecords.Magic;
         if (!start.StartsWith(magic[..^1]))
         {
             throw new InvalidDataException($"this is not a backup archive: it starts with {Convert.ToHexString(start)}");
@@ -144,7 +144,7 @@ internal sealed class ArchiveReader(Stream input)
         switch (Kind)
         {
             case RecordKind.Header:
-                _id = ArchiveFormat.Read<Guid>(Payload);
+                _id = BackupFormat.Read<Guid>(Payload);
                 break;
             case RecordKind.Part:
                 _parts.Add(default);
@@ -155,7 +155,7 @@ internal sealed class ArchiveReader(Stream input)
                 _parts[^1] = _parts[^1].Add(Payload.Span);
                 break;
             case RecordKind.Failure:
-                throw new BackupException(ArchiveFormat.Read<string>(Payload));
+                throw new BackupException(BackupFormat.Read<string>(Payload));
         }
     }
 

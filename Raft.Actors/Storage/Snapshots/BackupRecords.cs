@@ -31,14 +31,14 @@ internal enum RecordKind : byte
 /// payload, and the CRC-32C of all records up to there, which also detects records that are missing or out of order. ZIP and tar
 /// do not fit: an archive is written and restored as a stream, and each block must be verified before it is restored.
 /// </summary>
-internal sealed class ArchiveRecords
+internal sealed class BackupRecords
 {
     public const int PrefixBytes = 1 + sizeof(int);
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private uint _checksum;
 
-    public ArchiveRecords() => _buffer.Write(Magic);
+    public BackupRecords() => _buffer.Write(Magic);
 
     /// <summary>The first bytes of an archive. The last one is the format version.</summary>
     public static ReadOnlySpan<byte> Magic => "RAFTBKUP\u0004"u8;

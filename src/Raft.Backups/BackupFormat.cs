@@ -5,8 +5,8 @@ using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;
 
-/// <summary>Encodes and validates the JSON payloads of a backup archive's <see cref="ArchiveRecords"/>.</summary>
-internal static class ArchiveFormat
+/// <summary>Encodes and validates the JSON payloads of a backup archive's <see cref="BackupRecords"/>.</summary>
+internal static class BackupFormat
 {
     public const string Extension = ".raftbackup";
 

@@ -7,7 +7,7 @@ using Raft.Tables.Rows;
 namespace Raft.Commands;
 
 /// <summary>Reads the rows of the typed state machines in a backup, with one block in memory at a time.</summary>
-internal static class ArchiveRows
+internal static class BackupRows
 {
     /// <summary>Verifies the whole archive, and then reads the rows of one group or of all.</summary>
     /// <exception cref="InvalidDataException">The archive is damaged.</exception>
@@ -17,7 +17,7 @@ internal static class ArchiveRows
         var manifest = await BackupClient.VerifyWithAsync(codec, archive, cancellationToken);
         archive.Position = 0;
         await using var decoded = codec.DecodeBackup(archive);
-        var reader = new ArchiveReader(decoded);
+        var reader = new BackupReader(decoded);
         var parts = from one in manifest.Groups
                     where one.Name == (onlyGroup ?? one.Name)
                     orderby one.Part.Number

@@ -4,22 +4,22 @@ using Raft.Backups.Stores;
 
 namespace Raft.Backups;
 
-/// <summary>Writes the records of an archive to a stream. See <see cref="ArchiveRecords"/>.</summary>
-internal sealed class ArchiveWriter(Stream output)
+/// <summary>Writes the records of an archive to a stream. See <see cref="BackupRecords"/>.</summary>
+internal sealed class BackupWriter(Stream output)
 {
     private const int BufferBytes = 256 * 1024;
 
     // A store that hangs must not prevent a backup to a file.
     private static readonly StoreThreads FileThreads = new(2);
 
-    private readonly ArchiveRecords _records = new();
+    private readonly BackupRecords _records = new();
 
     /// <summary>The number of bytes that have been passed to the stream.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Writes an encoded archive to a new file, which gets its name only when it is complete and durable.</summary>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
-    public static async Task<T> WriteFileAsync<T>(string path, ObjectCodec codec, Func<ArchiveWriter, Task<T>> write)
+    public static async Task<T> WriteFileAsync<T>(string path, ObjectCodec codec, Func<BackupWriter, Task<T>> write)
     {
         if (await FileThreads.RunAsync(() => File.Exists(path), discard: null, CancellationToken.None).ConfigureAwait(false))
         {
@@ -38,7 +38,7 @@ internal sealed class ArchiveWriter(Stream output)
 
         Task EncodeAsync(Stream file) => codec.EncodeAsync(
             file,
-            async content => result = await write(new ArchiveWriter(content)).ConfigureAwait(false),
+            async content => result = await write(new BackupWriter(content)).ConfigureAwait(false),
             CancellationToken.None);
     }
 

@@ -7,7 +7,7 @@ namespace Raft.Actors.StateMachine.Verifying;
 /// <summary>
 /// Encodes an outvoted in-memory state as a backup archive of one group, which <c>raftctl backup restore</c> reads.
 /// </summary>
-internal sealed record QuarantineArchive(
+internal sealed record QuarantineBackup(
     string Group, GroupIdentity Identity, string StateMachine, long Index, int Version, DateTimeOffset Time)
 {
     /// <inheritdoc cref="BeginRestore.LogTime" />
@@ -17,7 +17,7 @@ internal sealed record QuarantineArchive(
     public IEnumerable<ReadOnlyMemory<byte>> Write(IEnumerable<ReadOnlyMemory<byte>> blocks)
     {
         var id = new Guid([.. BitConverter.GetBytes(Time.UtcTicks), .. BitConverter.GetBytes(Index)]);
-        var records = new ArchiveRecords();
+        var records = new BackupRecords();
         var digest = default(BlockDigest);
         records.Append(RecordKind.Header, JsonSerializer.SerializeToUtf8Bytes(id));
         records.Append(RecordKind.Part, []);
