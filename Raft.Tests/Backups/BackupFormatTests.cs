@@ -22,14 +22,14 @@ public sealed class BackupFormatTests
     [Fact]
     public async Task Every_truncation_and_every_flipped_bit_is_detected()
     {
-        var archive = await WriteAsync();
-        Assert.Equal(Manifest.Groups[0].Part, (await BackupClient.VerifyAsync(new MemoryStream(archive))).Groups[0].Part);
-        await AssertInvalidAsync([.. archive, 0]);
-        for (var position = 0; position < archive.Length; position++)
+        var backup = await WriteAsync();
+        Assert.Equal(Manifest.Groups[0].Part, (await BackupClient.VerifyAsync(new MemoryStream(backup))).Groups[0].Part);
+        await AssertInvalidAsync([.. backup, 0]);
+        for (var position = 0; position < backup.Length; position++)
         {
-            await AssertInvalidAsync(archive[..position]);
+            await AssertInvalidAsync(backup[..position]);
             await AssertInvalidAsync(
-                [.. archive[..position], (byte)(archive[position] ^ (1 << (position % 8))), .. archive[(position + 1)..]]);
+                [.. backup[..position], (byte)(backup[position] ^ (1 << (position % 8))), .. backup[(position + 1)..]]);
         }
 
         static Task AssertInvalidAsync(byte[] bytes) =>
@@ -49,18 +49,18 @@ public sealed class BackupFormatTests
     public async Task Archive_whose_manifest_is_malformed_or_lists_missing_data_is_invalid(string pattern, string replacement)
     {
         var manifest = Regex.Replace(Encoding.UTF8.GetString(BackupFormat.Write(Manifest)), pattern, replacement);
-        var archive = new MemoryStream(await WriteAsync(Encoding.UTF8.GetBytes(manifest)));
+        var backup = new MemoryStream(await WriteAsync(Encoding.UTF8.GetBytes(manifest)));
 
-        await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(archive));
+        await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(backup));
     }
 
     [Fact]
     public async Task Archive_of_an_earlier_format_version_is_refused()
     {
-        var archive = await WriteAsync();
-        archive[BackupRecords.Magic.Length - 1] = 3;
+        var backup = await WriteAsync();
+        backup[BackupRecords.Magic.Length - 1] = 3;
 
-        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(new MemoryStream(archive)));
+        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(new MemoryStream(backup)));
 
         Assert.Contains("has format version 3", refusal.Message, StringComparison.Ordinal);
     }

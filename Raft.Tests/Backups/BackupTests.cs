@@ -25,13 +25,13 @@ public sealed class BackupTests : IAsyncLifetime
     public async Task Restore_into_a_new_cluster_has_every_kind_of_state_and_higher_tokens()
     {
         var (old, fresh) = (StartStore(), StartStore());
-        var archive = await FillAndBackUpAsync(old);
+        var backup = await FillAndBackUpAsync(old);
 
         // The backup does not know this lock.
         var token = await old.TokenOfAsync("report");
         var restoredAfter = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds() * TimeSpan.MicrosecondsPerMillisecond;
         await fresh.Runtime.GetClient(Store.Diary).ApplyAsync(new Note("stray"));
-        await fresh.Runtime.Backups.RestoreAsync(archive);
+        await fresh.Runtime.Backups.RestoreAsync(backup);
 
         Assert.All(await fresh.ReadAsync(), static keys => Assert.Equal(Keys, keys));
 
@@ -70,9 +70,9 @@ public sealed class BackupTests : IAsyncLifetime
             "raft.groups.entities.admission.max-command-bytes = 64KiB, raft.persistence.page-bytes = 8KiB";
         var (old, fresh) = (StartStore(), StartStore(SmallCommands));
         await EntitiesOf(old).ApplyAsync<EventsAppended>(Replica.Append("large", 0, 1, bytes: 80_000));
-        var archive = await FillAndBackUpAsync(old);
+        var backup = await FillAndBackUpAsync(old);
 
-        await fresh.Runtime.Backups.RestoreAsync(archive);
+        await fresh.Runtime.Backups.RestoreAsync(backup);
 
         var page = await EntitiesOf(fresh).ReadAsync<HistoryPage>(new ReadHistory("large", 1, 1, 1, 8192));
         Assert.Equal(80_000, Assert.Single(page.Events).Data.Payload.Length);
@@ -83,11 +83,11 @@ public sealed class BackupTests : IAsyncLifetime
     public async Task Restore_of_one_group_leaves_all_other_state_unchanged()
     {
         var store = StartStore();
-        var archive = await FillAndBackUpAsync(store);
+        var backup = await FillAndBackUpAsync(store);
         string[] later = [.. Keys.Select(static key => $"later-{key}")];
         await Task.WhenAll(later.Select(store.WriteAsync));
 
-        await store.Runtime.Backups.RestoreAsync(archive, new() { Groups = [Store.Diary] });
+        await store.Runtime.Backups.RestoreAsync(backup, new() { Groups = [Store.Diary] });
 
         var state = await store.ReadAsync();
         Assert.Equal(Keys, state[0]);
@@ -98,10 +98,10 @@ public sealed class BackupTests : IAsyncLifetime
     public async Task Rollback_of_locks_keeps_their_current_holders()
     {
         var store = StartStore();
-        var archive = await FillAndBackUpAsync(store);
+        var backup = await FillAndBackUpAsync(store);
         await using var held = await store.Runtime.Locks.AcquireAsync("report");
 
-        await store.Runtime.Backups.RestoreAsync(archive, new() { Groups = ["locks"] });
+        await store.Runtime.Backups.RestoreAsync(backup, new() { Groups = ["locks"] });
 
         await using var other = store.Runtime.CreateLockClient(null);
         Assert.Null(await other.AcquireAsync("report", TimeSpan.Zero));
@@ -111,10 +111,10 @@ public sealed class BackupTests : IAsyncLifetime
     public async Task Part_whose_export_breaks_off_is_written_again()
     {
         var (old, fresh) = (Start(new Blocks { Count = 100, Failures = 2 }), new Blocks());
-        var archive = new MemoryStream();
-        var manifest = await old.Backups.WriteAsync(archive);
-        archive.Position = 0;
-        await Start(fresh).Backups.RestoreAsync(archive);
+        var backup = new MemoryStream();
+        var manifest = await old.Backups.WriteAsync(backup);
+        backup.Position = 0;
+        await Start(fresh).Backups.RestoreAsync(backup);
 
         Assert.Equal(3, Assert.Single(manifest.Groups).Part.Number);
         Assert.Equal(100, fresh.Count);
@@ -124,9 +124,9 @@ public sealed class BackupTests : IAsyncLifetime
     public async Task Quarantined_state_is_restored_into_a_group_of_another_name()
     {
         var target = new Blocks();
-        var archive = new MemoryStream(Archives.Of([1], "other", nameof(Blocks)));
+        var backup = new MemoryStream(Archives.Of([1], "other", nameof(Blocks)));
 
-        await Start(target).Backups.RestoreAsync(archive, new() { Groups = ["one"], SourceGroup = "other" });
+        await Start(target).Backups.RestoreAsync(backup, new() { Groups = ["one"], SourceGroup = "other" });
 
         Assert.Equal(1, target.Count);
     }
@@ -157,10 +157,10 @@ public sealed class BackupTests : IAsyncLifetime
     private static async Task<MemoryStream> FillAndBackUpAsync(Store store)
     {
         await Task.WhenAll(Keys.Select(store.WriteAsync));
-        var archive = new MemoryStream();
-        await store.Runtime.Backups.WriteAsync(archive);
-        archive.Position = 0;
-        return archive;
+        var backup = new MemoryStream();
+        await store.Runtime.Backups.WriteAsync(backup);
+        backup.Position = 0;
+        return backup;
     }
 
     private Store StartStore(string hocon = "") => new(Start(raft => Store.AddTo(raft.AddHocon($"{Settings}\n{hocon}"))));

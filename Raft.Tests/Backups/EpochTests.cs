@@ -52,8 +52,8 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
             else
             {
                 Start(name);
-                await using var archive = File.OpenRead(_directory["archive"]);
-                await _runtime.Backups.RestoreAsync(archive);
+                await using var backup = File.OpenRead(_directory["archive"]);
+                await _runtime.Backups.RestoreAsync(backup);
             }
 
             Assert.False(await Dictionary.TryUpdateAsync("key", "stale", kept.Version));
@@ -136,11 +136,11 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
         await aging.CheckAsync(stateMachine: null);
         await aging.PrepareAsync();
         await aging.CompleteAsync();
-        using var archive = new MemoryStream();
-        await old.Backups.WriteAsync(archive);
-        archive.Position = 0;
+        using var backup = new MemoryStream();
+        await old.Backups.WriteAsync(backup);
+        backup.Position = 0;
 
-        await fresh.Backups.RestoreAsync(archive);
+        await fresh.Backups.RestoreAsync(backup);
 
         Assert.InRange((long)(await fresh.GetClient("clock").ApplyAsync(new byte[1])).Result!, Day, 2 * Day);
 

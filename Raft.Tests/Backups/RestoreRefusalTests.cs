@@ -33,10 +33,10 @@ public sealed class RestoreRefusalTests
     {
         await using var source = Start(static _ => { });
         await using var target = Start(static _ => { });
-        var archive = await BackUpAsync(source);
+        var backup = await BackUpAsync(source);
 
-        var own = await source.Backups.RestoreAsync(new MemoryStream(archive), new() { IsDryRun = true });
-        var foreign = await target.Backups.RestoreAsync(new MemoryStream(archive), new() { IsDryRun = true });
+        var own = await source.Backups.RestoreAsync(new MemoryStream(backup), new() { IsDryRun = true });
+        var foreign = await target.Backups.RestoreAsync(new MemoryStream(backup), new() { IsDryRun = true });
 
         Assert.False(own.Groups[0].IsForeign);
         Assert.True(foreign.Groups[0].IsForeign);
@@ -44,13 +44,13 @@ public sealed class RestoreRefusalTests
 
     private static async Task AssertRefusedAsync(RaftRuntime source, RaftRuntime target, string reason)
     {
-        var archive = await BackUpAsync(source);
+        var backup = await BackUpAsync(source);
         var first = target.GetClient("first");
         await first.ApplyAsync(new Note("own"));
         foreach (var isDryRun in new[] { true, false })
         {
             var refusal = await Assert.ThrowsAsync<BackupException>(
-                () => target.Backups.RestoreAsync(new MemoryStream(archive), new() { IsDryRun = isDryRun }));
+                () => target.Backups.RestoreAsync(new MemoryStream(backup), new() { IsDryRun = isDryRun }));
 
             Assert.Contains(reason, refusal.Message);
             Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
@@ -61,9 +61,9 @@ public sealed class RestoreRefusalTests
 
     private static async Task<byte[]> BackUpAsync(RaftRuntime runtime)
     {
-        var archive = new MemoryStream();
-        await runtime.Backups.WriteAsync(archive);
-        return archive.ToArray();
+        var backup = new MemoryStream();
+        await runtime.Backups.WriteAsync(backup);
+        return backup.ToArray();
     }
 
     private static RaftRuntime Start(Action<RaftBuilder> addLast) => RaftRuntime.Start(raft => addLast(raft

@@ -41,7 +41,7 @@ internal sealed class FileFuzz(Action<string> report)
         }
 
         kinds.AddRange([kinds[0].InReusedFiles(), kinds[1].InReusedFiles()]);
-        var archive = await ArchiveAsync();
+        var backup = await ArchiveAsync();
         using var directory = new TemporaryDirectory();
         for (var done = 0; done < count; done++)
         {
@@ -49,7 +49,7 @@ internal sealed class FileFuzz(Action<string> report)
             var random = new Random(current);
             var kind = random.Next(kinds.Count + 1);
             var (outcome, description) = kind == kinds.Count
-                ? await ArchiveAsync(random, archive)
+                ? await ArchiveAsync(random, backup)
                 : Run(random, kinds[kind], directory.Path);
             _outcomes[outcome] = _outcomes.GetValueOrDefault(outcome) + 1;
             if (outcome.StartsWith("WRONG", StringComparison.Ordinal))
@@ -193,7 +193,7 @@ internal sealed class FileFuzz(Action<string> report)
             var bytes = damaged.GetValueOrDefault("archive", []);
             await BackupClient.VerifyAsync(new MemoryStream(bytes));
             return (
-                bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged archive was accepted",
+                bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged backup was accepted",
                 description);
         }
         catch (InvalidDataException)

@@ -205,7 +205,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
     /// <summary>
     /// Creates the file sets to damage: segmented and SQL journals, snapshots of real hosts in both snapshot stores, and an
-    /// archive.
+    /// backup.
     /// </summary>
     private static async Task<List<FileSet>> ServerSubjectsAsync()
     {

@@ -10,7 +10,7 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence;
 
-/// <summary>Tests backup archives of a group of entities.</summary>
+/// <summary>Tests backups of a group of entities.</summary>
 public sealed class EntityBackupTests
 {
     [Fact]

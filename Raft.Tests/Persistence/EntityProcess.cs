@@ -24,11 +24,11 @@ public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
 
     public static EntityProcess Start(Config config) => new(RaftRuntime.Start(raft => raft.AddHocon(config).AddPersistence()));
 
-    /// <summary>Restores a backup archive from a file.</summary>
+    /// <summary>Restores a backup from a file.</summary>
     public async Task<BackupManifest> RestoreAsync(string file)
     {
-        await using var archive = File.OpenRead(file);
-        return await runtime.Backups.RestoreAsync(archive);
+        await using var backup = File.OpenRead(file);
+        return await runtime.Backups.RestoreAsync(backup);
     }
 
     /// <summary>

@@ -69,8 +69,8 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 
     private async Task<int> RestoreAsync(string file)
     {
-        await using var archive = File.OpenRead(file);
-        return await ReportAsync(backups => backups.RestoreAsync(archive));
+        await using var backup = File.OpenRead(file);
+        return await ReportAsync(backups => backups.RestoreAsync(backup));
     }
 
     private async Task<int> ReportAsync(Func<BackupClient, Task<BackupManifest>> work)

@@ -31,59 +31,59 @@ public sealed class BackupClient
     private ClientEnvironment Environment =>
         _groups is [var first, ..] ? first.Client.Environment : throw new BackupException("the cluster has no groups");
 
-    /// <summary>Reads a whole archive and verifies its checksums. It needs no cluster.</summary>
-    /// <param name="archive">The stream, positioned at the start of the archive.</param>
+    /// <summary>Reads a whole backup and verifies its checksums. It needs no cluster.</summary>
+    /// <param name="backup">The stream, positioned at the start of the backup.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
-    /// <returns>The archive's contents.</returns>
-    /// <exception cref="InvalidDataException">The archive is truncated, damaged, encrypted or of an unknown format.</exception>
-    public static Task<BackupManifest> VerifyAsync(Stream archive, CancellationToken cancellationToken = default) =>
-        VerifyWithAsync(ObjectCodec.Unencrypted, archive, cancellationToken);
+    /// <returns>The backup's contents.</returns>
+    /// <exception cref="InvalidDataException">The backup is truncated, damaged, encrypted or of an unknown format.</exception>
+    public static Task<BackupManifest> VerifyAsync(Stream backup, CancellationToken cancellationToken = default) =>
+        VerifyWithAsync(ObjectCodec.Unencrypted, backup, cancellationToken);
 
     /// <summary>Reads a whole encrypted backup, and verifies that it was written with a key. It needs no cluster.</summary>
-    /// <param name="archive">The stream, positioned at the start of the backup.</param>
+    /// <param name="backup">The stream, positioned at the start of the backup.</param>
     /// <param name="encryptionKey">One or more keys, written as in <c>raft.backup.encryption-key</c>.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The backup's contents.</returns>
     /// <exception cref="RaftConfigurationException">A key is malformed.</exception>
     /// <exception cref="InvalidDataException">The backup is truncated, damaged, or not encrypted with such a key.</exception>
     public static Task<BackupManifest> VerifyEncryptedAsync(
-        Stream archive, string encryptionKey, CancellationToken cancellationToken = default)
+        Stream backup, string encryptionKey, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(encryptionKey);
-        return VerifyWithAsync(new(EncryptionKeys.Parse(nameof(encryptionKey), encryptionKey)), archive, cancellationToken);
+        return VerifyWithAsync(new(EncryptionKeys.Parse(nameof(encryptionKey), encryptionKey)), backup, cancellationToken);
     }
 
     /// <summary>Writes a backup to a new file, which gets its name only when it is complete and durable.</summary>
     /// <param name="path">The file's path. Its directory must exist, and the file must not.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
-    /// <returns>The archive's contents.</returns>
+    /// <returns>The backup's contents.</returns>
     /// <exception cref="BackupException">A group is unknown, or stays unavailable.</exception>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
     public Task<BackupManifest> WriteAsync(
         string path, BackupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return BackupWriter.WriteFileAsync(path, Codec, archive => WriteAsync(archive, options ?? new(), cancellationToken));
+        return BackupWriter.WriteFileAsync(path, Codec, backup => WriteAsync(backup, options ?? new(), cancellationToken));
     }
 
     /// <summary>
     /// Writes a backup to a stream, such as an object store's. It contains every write that was acknowledged before the call.
     /// Each group is copied as of its own point in time during the call.
     /// </summary>
-    /// <param name="archive">The stream, which need not be seekable. It must accept data at least once a minute.</param>
+    /// <param name="backup">The stream, which need not be seekable. It must accept data at least once a minute.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the backup.</param>
-    /// <returns>The archive's contents. The stream has been flushed, and stays open.</returns>
+    /// <returns>The backup's contents. The stream has been flushed, and stays open.</returns>
     /// <exception cref="BackupException">
     /// A group is unknown, or stays unavailable. Discard what was written; it cannot be restored.
     /// </exception>
     public async Task<BackupManifest> WriteAsync(
-        Stream archive, BackupOptions? options = null, CancellationToken cancellationToken = default)
+        Stream backup, BackupOptions? options = null, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(archive);
+        ArgumentNullException.ThrowIfNull(backup);
         BackupManifest manifest = null!;
-        await (_codec?.EncodeAsync(archive, WriteToAsync, cancellationToken) ?? WriteToAsync(archive)).ConfigureAwait(false);
+        await (_codec?.EncodeAsync(backup, WriteToAsync, cancellationToken) ?? WriteToAsync(backup)).ConfigureAwait(false);
         return manifest;
 
         async Task WriteToAsync(Stream output) =>
@@ -91,33 +91,33 @@ public sealed class BackupClient
     }
 
     /// <summary>
-    /// Verifies an archive, then replaces the state of the groups of the same names with it. <b>Their current state is lost.</b>
+    /// Verifies a backup, then replaces the state of the groups of the same names with it. <b>Their current state is lost.</b>
     /// No group changes until the servers have shown that they can read and hold the states of all.
     /// Keep clients away until the call returns, and repeat it after an interruption. Afterwards, restart the processes that
     /// host persistent actors, because an idle actor still responds from its memory.
     /// </summary>
-    /// <param name="archive">A seekable stream, positioned at the start of the archive. It is read twice.</param>
+    /// <param name="backup">A seekable stream, positioned at the start of the backup. It is read twice.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Interrupts the restore.</param>
     /// <returns>The groups that were restored, or that a dry run would restore.</returns>
     /// <exception cref="ArgumentException">The stream is not seekable.</exception>
     /// <exception cref="InvalidDataException">
-    /// The archive is truncated or damaged, or does not match <c>raft.backup.encryption-key</c>. Nothing has changed.
+    /// The backup is truncated or damaged, or does not match <c>raft.backup.encryption-key</c>. Nothing has changed.
     /// </exception>
     /// <exception cref="BackupException">
-    /// The cluster does not fit the archive, or failed. <see cref="BackupException.Outcome"/> tells whether anything has changed.
+    /// The cluster does not fit the backup, or failed. <see cref="BackupException.Outcome"/> tells whether anything has changed.
     /// </exception>
     public async Task<BackupManifest> RestoreAsync(
-        Stream archive, RestoreOptions? options = null, CancellationToken cancellationToken = default)
+        Stream backup, RestoreOptions? options = null, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(archive);
-        var start = archive.CanSeek
-            ? archive.Position
+        ArgumentNullException.ThrowIfNull(backup);
+        var start = backup.CanSeek
+            ? backup.Position
             : throw new ArgumentException(
-                "The archive is verified first, so it must be seekable; copy it to a file.", nameof(archive));
-        var manifest = await VerifyWithAsync(Codec, archive, cancellationToken).ConfigureAwait(false);
-        archive.Position = start;
-        using var decoded = Codec.DecodeBackup(archive);
+                "The backup is verified first, so it must be seekable; copy it to a file.", nameof(backup));
+        var manifest = await VerifyWithAsync(Codec, backup, cancellationToken).ConfigureAwait(false);
+        backup.Position = start;
+        using var decoded = Codec.DecodeBackup(backup);
         return await RestoreAsync(manifest, decoded, options ?? new(), cancellationToken).ConfigureAwait(false);
     }
 
@@ -142,29 +142,29 @@ public sealed class BackupClient
 
     /// <summary>Verifies a backup as it is stored, encoded or not.</summary>
     internal static async Task<BackupManifest> VerifyWithAsync(
-        ObjectCodec codec, Stream archive, CancellationToken cancellationToken)
+        ObjectCodec codec, Stream backup, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(archive);
-        using var decoded = codec.DecodeBackup(archive);
+        ArgumentNullException.ThrowIfNull(backup);
+        using var decoded = codec.DecodeBackup(backup);
         return await VerifyDecodedAsync(decoded, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Verifies the records of a backup.</summary>
-    internal static async Task<BackupManifest> VerifyDecodedAsync(Stream archive, CancellationToken cancellationToken)
+    internal static async Task<BackupManifest> VerifyDecodedAsync(Stream backup, CancellationToken cancellationToken)
     {
         try
         {
-            return await new BackupReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
+            return await new BackupReader(backup).VerifyAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (BackupException failed)
         {
-            throw new InvalidDataException($"the archive is incomplete, because its backup failed: {failed.Message}", failed);
+            throw new InvalidDataException($"the backup is incomplete, because writing it failed: {failed.Message}", failed);
         }
     }
 
-    /// <summary>Restores an archive. No group changes until the states of all groups are known to work and to fit.</summary>
-    /// <param name="manifest">The archive's manifest.</param>
-    /// <param name="stream">The decoded archive, at its start.</param>
+    /// <summary>Restores a backup. No group changes until the states of all groups are known to work and to fit.</summary>
+    /// <param name="manifest">The backup's manifest.</param>
+    /// <param name="stream">The decoded backup, at its start.</param>
     /// <param name="options">The options.</param>
     /// <param name="cancellationToken">Interrupts the restore.</param>
     internal async Task<BackupManifest> RestoreAsync(
@@ -173,10 +173,10 @@ public sealed class BackupClient
         var run = new RestoreRun(manifest, options, Environment.Time, cancellationToken);
         await using var disposal = run.ConfigureAwait(false);
         var plans = await PlanAsync(manifest, run).ConfigureAwait(false);
-        var archive = run.Read(stream);
-        await ForEachAsync(RaftOutcome.NotDone, plan => run.PrepareAsync(plan.Upload, plan.Group.Part, archive))
+        var backup = run.Read(stream);
+        await ForEachAsync(RaftOutcome.NotDone, plan => run.PrepareAsync(plan.Upload, plan.Group.Part, backup))
             .ConfigureAwait(false);
-        await RunStepAsync(plans[^1].Group, RaftOutcome.NotDone, () => archive.ReadToManifestAsync(cancellationToken))
+        await RunStepAsync(plans[^1].Group, RaftOutcome.NotDone, () => backup.ReadToManifestAsync(cancellationToken))
             .ConfigureAwait(false);
         await ForEachAsync(RaftOutcome.NotDone, static plan => plan.Upload.RenewAsync()).ConfigureAwait(false);
         if (!options.IsDryRun)
@@ -208,12 +208,12 @@ public sealed class BackupClient
         Select(_groups, static group => group.Name, options, "cluster");
 
     internal async Task<BackupManifest> WriteAsync(
-        BackupWriter archive, BackupOptions options, CancellationToken cancellationToken)
+        BackupWriter backup, BackupOptions options, CancellationToken cancellationToken)
     {
         var groups = Select(options);
         var manifest = new BackupManifest(Environment.NewGuid(), Environment.Time.GetUtcNow(), default, []);
-        var run = new BackupRun(archive, options, groups.Length, Environment.Time, cancellationToken);
-        await archive.WriteAsync(RecordKind.Header, BackupFormat.Write(manifest.Id), cancellationToken).ConfigureAwait(false);
+        var run = new BackupRun(backup, options, groups.Length, Environment.Time, cancellationToken);
+        await backup.WriteAsync(RecordKind.Header, BackupFormat.Write(manifest.Id), cancellationToken).ConfigureAwait(false);
         try
         {
             foreach (var group in groups)
@@ -223,13 +223,13 @@ public sealed class BackupClient
         }
         catch (BackupException failure)
         {
-            await archive.WriteAsync(RecordKind.Failure, BackupFormat.Write(failure.Message), cancellationToken)
+            await backup.WriteAsync(RecordKind.Failure, BackupFormat.Write(failure.Message), cancellationToken)
                 .ConfigureAwait(false);
             throw;
         }
 
         manifest = manifest with { CompletedAt = Environment.Time.GetUtcNow() };
-        await archive.WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
+        await backup.WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
         return manifest;
     }
 
@@ -249,7 +249,7 @@ public sealed class BackupClient
         return all.RemoveAll(group => options.Groups.Count > 0 && !options.Groups.Contains(nameOf(group)));
     }
 
-    /// <summary>Returns the archive's groups that are to be restored, under the names of their targets.</summary>
+    /// <summary>Returns the backup's groups that are to be restored, under the names of their targets.</summary>
     private static ImmutableArray<BackupGroup> SelectSources(BackupManifest manifest, RestoreOptions options)
     {
         if (options.SourceGroup is not { } source)

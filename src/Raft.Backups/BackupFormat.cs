@@ -5,7 +5,7 @@ using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups;
 
-/// <summary>Encodes and validates the JSON payloads of a backup archive's <see cref="BackupRecords"/>.</summary>
+/// <summary>Encodes and validates the JSON payloads of a backup's <see cref="BackupRecords"/>.</summary>
 internal static class BackupFormat
 {
     public const string Extension = ".raftbackup";
@@ -34,7 +34,7 @@ internal static class BackupFormat
         }
         catch (JsonException malformed)
         {
-            throw new InvalidDataException($"the archive has an invalid {typeof(T).Name}: {malformed.Message}", malformed);
+            throw new InvalidDataException($"the backup has an invalid {typeof(T).Name}: {malformed.Message}", malformed);
         }
     }
 
@@ -62,7 +62,7 @@ internal static class BackupFormat
     {
         if (!condition)
         {
-            throw new InvalidDataException($"the archive has an invalid manifest: {problem}; use another backup");
+            throw new InvalidDataException($"the backup has an invalid manifest: {problem}; use another backup");
         }
     }
 }

@@ -3,17 +3,17 @@ using Raft.Actors.Storage.Restore;
 
 namespace Raft.Backups;
 
-/// <summary>The contents of a backup archive (docs/operations/backup.md).</summary>
+/// <summary>The contents of a backup (docs/operations/backup.md).</summary>
 /// <param name="Id">The backup's unique ID.</param>
 /// <param name="StartedAt">When the backup began. It contains every write that was acknowledged before.</param>
 /// <param name="CompletedAt">When the backup ended. It contains no write that began later.</param>
-/// <param name="Groups">The groups, in the order of the archive.</param>
+/// <param name="Groups">The groups, in the order of the backup.</param>
 public sealed record BackupManifest(
     Guid Id, DateTimeOffset StartedAt, DateTimeOffset CompletedAt, ImmutableArray<BackupGroup> Groups);
 
 /// <summary>One group in a backup.</summary>
 /// <param name="Name">The group's name.</param>
-/// <param name="Part">The part of the archive that holds the group's state.</param>
+/// <param name="Part">The part of the backup that holds the group's state.</param>
 public sealed record BackupGroup(string Name, BackupPart Part)
 {
     /// <summary>The group's identity, which distinguishes it from other clusters' groups of the same name.</summary>
@@ -55,7 +55,7 @@ public sealed record BackupGroup(string Name, BackupPart Part)
 }
 
 /// <summary>A point-in-time copy of a group's state.</summary>
-/// <param name="Number">The part's number in the archive, which also counts the parts of failed attempts.</param>
+/// <param name="Number">The part's number in the backup, which also counts the parts of failed attempts.</param>
 /// <param name="Index">The index of the last log entry that the copy includes.</param>
 /// <param name="Version">The state machine version that a group needs to restore the part.</param>
 /// <param name="Bytes">The part's size, in bytes.</param>

@@ -25,7 +25,7 @@ public record BackupOptions
 public sealed record RestoreOptions : BackupOptions
 {
     /// <summary>
-    /// The name of the archive's group that is restored into the only group in <see cref="BackupOptions.Groups"/>. The default,
+    /// The name of the backup's group that is restored into the only group in <see cref="BackupOptions.Groups"/>. The default,
     /// null, restores each group from the one of the same name.
     /// </summary>
     public string? SourceGroup { get; init; }
@@ -36,7 +36,7 @@ public sealed record RestoreOptions : BackupOptions
 
 /// <summary>The progress of a backup or a restore.</summary>
 /// <param name="Activity">The current group, and what it is waiting for, if anything.</param>
-/// <param name="Bytes">The number of bytes of the archive that have been written or read.</param>
+/// <param name="Bytes">The number of bytes of the backup that have been written or read.</param>
 /// <param name="Fraction">
 /// The completed share, from 0 to 1. A backup gives each group the same share, and estimates its progress in it. A replay of
 /// the log archive has several steps for each group, and counts the share and the bytes of the current one.
@@ -49,7 +49,7 @@ public sealed record BackupProgress(string Activity, long Bytes, double Fraction
     internal bool IsStep { get; init; }
 }
 
-/// <summary>The exception that is thrown when a backup or a restore fails because of the cluster, not the archive.</summary>
+/// <summary>The exception that is thrown when a backup or a restore fails because of the cluster, not the backup.</summary>
 /// <param name="message">The cause and the remedy.</param>
 /// <param name="outcome">Whether the cluster's state has changed.</param>
 /// <param name="cause">The underlying exception, if any.</param>

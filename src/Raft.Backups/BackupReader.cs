@@ -7,8 +7,8 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Backups;
 
 /// <summary>
-/// Reads the records of an archive in order, and verifies each before returning it. Methods throw
-/// <see cref="InvalidDataException"/> if the archive is truncated or damaged. See <see cref="BackupRecords"/>.
+/// Reads the records of a backup in order, and verifies each before returning it. Methods throw
+/// <see cref="InvalidDataException"/> if the backup is truncated or damaged. See <see cref="BackupRecords"/>.
 /// </summary>
 internal sealed class BackupReader(Stream input)
 {
@@ -28,17 +28,17 @@ internal sealed class BackupReader(Stream input)
     /// <summary>Called after each record has been read.</summary>
     public Func<BackupReader, ValueTask>? OnRecord { get; init; }
 
-    /// <summary>Reads the whole archive, and returns its manifest.</summary>
-    /// <exception cref="BackupException">The archive ends with the reason why its backup failed.</exception>
+    /// <summary>Reads the whole backup, and returns its manifest.</summary>
+    /// <exception cref="BackupException">The backup ends with the reason why writing it failed.</exception>
     public async Task<BackupManifest> VerifyAsync(CancellationToken cancellationToken)
     {
         var manifest = await ReadToManifestAsync(cancellationToken).ConfigureAwait(false);
         return await input.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
             ? manifest
-            : throw new InvalidDataException($"the archive ends at byte {Bytes}, but is followed by other data");
+            : throw new InvalidDataException($"the backup ends at byte {Bytes}, but is followed by other data");
     }
 
-    /// <summary>Reads the remaining records, and returns the manifest if the archive has everything that it lists.</summary>
+    /// <summary>Reads the remaining records, and returns the manifest if the backup has everything that it lists.</summary>
     public async Task<BackupManifest> ReadToManifestAsync(CancellationToken cancellationToken)
     {
         while (Kind != RecordKind.Manifest)
@@ -52,13 +52,13 @@ internal sealed class BackupReader(Stream input)
             if (part.Number > _parts.Count || _parts[part.Number - 1] != part.Digest)
             {
                 throw new InvalidDataException(
-                    $"the archive lacks the data that its manifest lists as part {part.Number}; use another backup");
+                    $"the backup lacks the data that its manifest lists as part {part.Number}; use another backup");
             }
         }
 
         return manifest.Id == _id
             ? manifest
-            : throw new InvalidDataException($"the archive lacks the header of backup {manifest.Id}; use another backup");
+            : throw new InvalidDataException($"the file lacks the header of backup {manifest.Id}; use another backup");
     }
 
     /// <summary>Skips to a later part, and enumerates its blocks. Each is valid until the next one is requested.</summary>
@@ -72,7 +72,7 @@ internal sealed class BackupReader(Stream input)
 
         if (_parts.Count != part.Number || Kind != RecordKind.Part)
         {
-            throw new InvalidDataException($"the archive does not have part {part.Number} where its manifest lists it");
+            throw new InvalidDataException($"the backup does not have part {part.Number} where its manifest lists it");
         }
 
         while (await ReadAsync(cancellationToken).ConfigureAwait(false) is not (RecordKind.Part or RecordKind.Manifest))
@@ -121,24 +121,24 @@ internal sealed class BackupReader(Stream input)
     }
 
     private static InvalidDataException Damaged(long offset) =>
-        new($"the archive is damaged in the record at byte {offset}; use another copy or another backup");
+        new($"the backup is damaged in the record at byte {offset}; use another copy or another backup");
 
     private static void CheckMagic(ReadOnlySpan<byte> start)
     {
         var magic = BackupRecords.Magic;
         if (!start.StartsWith(magic[..^1]))
         {
-            throw new InvalidDataException($"this is not a backup archive: it starts with {Convert.ToHexString(start)}");
+            throw new InvalidDataException($"this is not a backup: it starts with {Convert.ToHexString(start)}");
         }
 
         if (start[^1] != magic[^1])
         {
             throw new InvalidDataException(
-                $"the archive has format version {start[^1]}; this version of RaftAkka reads {magic[^1]}");
+                $"the backup has format version {start[^1]}; this version of RaftAkka reads {magic[^1]}");
         }
     }
 
-    /// <summary>Records what the current record contributes to the archive, for comparison with the manifest.</summary>
+    /// <summary>Records what the current record contributes to the backup, for comparison with the manifest.</summary>
     private void Track(long offset)
     {
         switch (Kind)
@@ -171,6 +171,6 @@ internal sealed class BackupReader(Stream input)
         Bytes += read;
         return read == count
             ? bytes
-            : throw new InvalidDataException($"the archive is truncated: it ends at byte {Bytes}, before its manifest");
+            : throw new InvalidDataException($"the backup is truncated: it ends at byte {Bytes}, before its manifest");
     }
 }

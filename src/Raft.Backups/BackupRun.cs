@@ -5,7 +5,7 @@ namespace Raft.Backups;
 
 /// <summary>One backup in progress: writes its parts, reports its progress, and retries failed exports.</summary>
 internal sealed class BackupRun(
-    BackupWriter archive, BackupOptions options, int groups, TimeProvider time, CancellationToken cancellationToken)
+    BackupWriter backup, BackupOptions options, int groups, TimeProvider time, CancellationToken cancellationToken)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(3);
@@ -79,14 +79,14 @@ internal sealed class BackupRun(
             LogTime = export.LogTime,
         };
         _stateMachine = export.StateMachine;
-        return archive.WriteAsync(RecordKind.Part, default, cancellationToken);
+        return backup.WriteAsync(RecordKind.Part, default, cancellationToken);
     }
 
     public async ValueTask WriteBlockAsync(ReadOnlyMemory<byte> block)
     {
         var digest = Current.Digest.Add(block.Span);
         Current = Current with { Bytes = digest.Bytes, Checksum = digest.Checksum };
-        await archive.WriteAsync(RecordKind.Block, block, cancellationToken).ConfigureAwait(false);
+        await backup.WriteAsync(RecordKind.Block, block, cancellationToken).ConfigureAwait(false);
         if (time.GetElapsedTime(_reportedAt) >= ReportInterval)
         {
             await ReportAsync(Group).ConfigureAwait(false);
@@ -145,8 +145,8 @@ internal sealed class BackupRun(
     private ValueTask ReportAsync(string activity)
     {
         _reportedAt = time.GetTimestamp();
-        var progress = new BackupProgress(activity, archive.Bytes, (_position + _fraction) / groups);
+        var progress = new BackupProgress(activity, backup.Bytes, (_position + _fraction) / groups);
         options.Progress?.Report(progress);
-        return archive.WriteAsync(RecordKind.Progress, BackupFormat.Write(progress), cancellationToken);
+        return backup.WriteAsync(RecordKind.Progress, BackupFormat.Write(progress), cancellationToken);
     }
 }

@@ -4,7 +4,7 @@ using Raft.Backups.Stores;
 
 namespace Raft.Backups;
 
-/// <summary>Writes the records of an archive to a stream. See <see cref="BackupRecords"/>.</summary>
+/// <summary>Writes the records of a backup to a stream. See <see cref="BackupRecords"/>.</summary>
 internal sealed class BackupWriter(Stream output)
 {
     private const int BufferBytes = 256 * 1024;
@@ -17,7 +17,7 @@ internal sealed class BackupWriter(Stream output)
     /// <summary>The number of bytes that have been passed to the stream.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Writes an encoded archive to a new file, which gets its name only when it is complete and durable.</summary>
+    /// <summary>Writes an encoded backup to a new file, which gets its name only when it is complete and durable.</summary>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
     public static async Task<T> WriteFileAsync<T>(string path, ObjectCodec codec, Func<BackupWriter, Task<T>> write)
     {

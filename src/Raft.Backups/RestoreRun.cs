@@ -31,7 +31,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     public string Activity { get; set; } = string.Empty;
 
     /// <summary>Returns a reader that reports progress, and keeps the uploads of earlier groups from expiring.</summary>
-    public BackupReader Read(Stream archive) => new(archive) { OnRecord = OnRecordAsync };
+    public BackupReader Read(Stream backup) => new(backup) { OnRecord = OnRecordAsync };
 
     /// <summary>Checks what the manifest alone can show, and returns the upload, which has not begun.</summary>
     /// <param name="source">The backup's group.</param>
@@ -52,9 +52,9 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     }
 
     /// <summary>Uploads the part that follows the reader's position, to show that it works and fits. No state changes.</summary>
-    public async Task PrepareAsync(GroupRestore upload, BackupPart part, BackupReader archive)
+    public async Task PrepareAsync(GroupRestore upload, BackupPart part, BackupReader backup)
     {
-        await foreach (var block in archive.BlocksOfAsync(part, token).ConfigureAwait(false))
+        await foreach (var block in backup.BlocksOfAsync(part, token).ConfigureAwait(false))
         {
             await upload.WriteAsync(block).ConfigureAwait(false);
         }
@@ -101,14 +101,14 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         }
     }
 
-    private async ValueTask OnRecordAsync(BackupReader archive)
+    private async ValueTask OnRecordAsync(BackupReader backup)
     {
-        if (archive.Kind == RecordKind.Header && BackupFormat.Read<Guid>(archive.Payload) != Backup)
+        if (backup.Kind == RecordKind.Header && BackupFormat.Read<Guid>(backup.Payload) != Backup)
         {
-            throw new InvalidDataException($"the archive is not that of backup {Backup}");
+            throw new InvalidDataException($"the file is not that of backup {Backup}");
         }
 
-        options.Progress?.Report(new BackupProgress(Activity, archive.Bytes, Math.Min(1, archive.Bytes / _totalBytes)));
+        options.Progress?.Report(new BackupProgress(Activity, backup.Bytes, Math.Min(1, backup.Bytes / _totalBytes)));
         if (time.GetElapsedTime(_renewedAt) >= RenewalInterval)
         {
             await RenewAllAsync().ConfigureAwait(false);

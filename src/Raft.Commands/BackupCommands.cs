@@ -30,7 +30,7 @@ internal static class BackupCommands
     public static CliCommand Create(ServerOptions options)
     {
         var groups = CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
-        var from = CommandHelpers.NonEmpty<string?>("--from", "Restore the --group from the archive's group of this name");
+        var from = CommandHelpers.NonEmpty<string?>("--from", "Restore the --group from the backup's group of this name");
         var stale = new Option<bool>("--stale")
         {
             Description = "Read groups without a leader from any replica, which may lack acknowledged writes",
@@ -263,7 +263,7 @@ internal static class BackupCommands
             try
             {
                 return await ProgressBar.RunAsync(parsed, "connecting", report =>
-                    store(archive => ReceiveAsync(servers, request, archive, report)));
+                    store(backup => ReceiveAsync(servers, request, backup, report)));
             }
             catch (HttpRequestException failure) when (attempt < MaxBackupAttempts && IsServerFailure(failure))
             {
@@ -278,7 +278,7 @@ internal static class BackupCommands
         or { StatusCode: HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout };
 
     private static async Task<BackupManifest> ReceiveAsync(
-        FailoverHttpClient servers, string request, BackupWriter archive, Action<ProgressReport> report)
+        FailoverHttpClient servers, string request, BackupWriter backup, Action<ProgressReport> report)
     {
         using var response = await servers.SendAsync(HttpMethod.Post, request);
         await RequireSuccessAsync(response, CancellationToken.None);
@@ -306,22 +306,22 @@ internal static class BackupCommands
             }
 
             isWriting = true;
-            await archive.WriteAsync(reader.Kind, reader.Payload, CancellationToken.None);
+            await backup.WriteAsync(reader.Kind, reader.Payload, CancellationToken.None);
             isWriting = false;
             idle.CancelAfter(IdleTimeout);
         }
     }
 
-    /// <summary>Sends the manifest and then the archive, and returns what the server restored.</summary>
+    /// <summary>Sends the manifest and then the backup, and returns what the server restored.</summary>
     private static async Task<BackupManifest> SendAsync(
-        Uri url, BackupManifest manifest, Stream archive, ObjectCodec codec, bool isDryRun, Action<ProgressReport> report)
+        Uri url, BackupManifest manifest, Stream backup, ObjectCodec codec, bool isDryRun, Action<ProgressReport> report)
     {
         using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
         using var idle = new CancellationTokenSource(RestoreIdleTimeout);
 
-        // A server that refuses the credentials or the URL does not read the archive, and its response would be lost.
+        // A server that refuses the credentials or the URL does not read the backup, and its response would be lost.
         client.DefaultRequestHeaders.ExpectContinue = true;
-        using var content = new RestoreContent(manifest, archive, codec, progress =>
+        using var content = new RestoreContent(manifest, backup, codec, progress =>
         {
             idle.CancelAfter(RestoreIdleTimeout);
             report(progress);
@@ -394,14 +394,14 @@ internal static class BackupCommands
     private sealed class BrokenDownloadException(string message, Exception cause) : HttpRequestException(message, cause);
 
     private sealed class RestoreContent(
-        BackupManifest manifest, Stream archive, ObjectCodec codec, Action<ProgressReport> report) : HttpContent
+        BackupManifest manifest, Stream backup, ObjectCodec codec, Action<ProgressReport> report) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(
             Stream stream, TransportContext? context, CancellationToken cancellationToken)
         {
             await new BackupWriter(stream).WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken);
-            await using var counted = new ProgressStream(archive, archive.Length, report);
-            archive.Position = 0;
+            await using var counted = new ProgressStream(backup, backup.Length, report);
+            backup.Position = 0;
             await using var decoded = codec.DecodeBackup(counted);
             await decoded.CopyToAsync(stream, ReadBufferBytes, cancellationToken);
         }

@@ -9,14 +9,14 @@ namespace Raft.Commands;
 /// <summary>Reads the rows of the typed state machines in a backup, with one block in memory at a time.</summary>
 internal static class BackupRows
 {
-    /// <summary>Verifies the whole archive, and then reads the rows of one group or of all.</summary>
-    /// <exception cref="InvalidDataException">The archive is damaged.</exception>
+    /// <summary>Verifies the whole backup, and then reads the rows of one group or of all.</summary>
+    /// <exception cref="InvalidDataException">The backup is damaged.</exception>
     public static async IAsyncEnumerable<(string Group, RowView Row)> ReadAsync(
-        Stream archive, ObjectCodec codec, string? onlyGroup, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Stream backup, ObjectCodec codec, string? onlyGroup, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var manifest = await BackupClient.VerifyWithAsync(codec, archive, cancellationToken);
-        archive.Position = 0;
-        await using var decoded = codec.DecodeBackup(archive);
+        var manifest = await BackupClient.VerifyWithAsync(codec, backup, cancellationToken);
+        backup.Position = 0;
+        await using var decoded = codec.DecodeBackup(backup);
         var reader = new BackupReader(decoded);
         var parts = from one in manifest.Groups
                     where one.Name == (onlyGroup ?? one.Name)

@@ -108,13 +108,13 @@ internal sealed class EntityCommands(ServerOptions options)
     {
         var codec = options.Backups.CodecOf(parsed);
         var onlyGroup = parsed.GetValue(options.Group);
-        await using var archive = await BackupFiles.OpenSeekableAsync(file, parsed);
-        var manifest = await BackupClient.VerifyWithAsync(codec, archive, token);
+        await using var backup = await BackupFiles.OpenSeekableAsync(file, parsed);
+        var manifest = await BackupClient.VerifyWithAsync(codec, backup, token);
         var group = manifest.Groups
             .FirstOrDefault(held => held.Part.LastOffset is not null && held.Name == (onlyGroup ?? held.Name))
             ?? throw new IOException($"{file} has no entities in {onlyGroup ?? "any group"}; see 'raftctl backup verify'");
-        archive.Position = 0;
-        await using var decoded = codec.DecodeBackup(archive);
+        backup.Position = 0;
+        await using var decoded = codec.DecodeBackup(backup);
         var inspector = new BackupInspector(filter.Entity);
         await foreach (var block in new BackupReader(decoded).BlocksOfAsync(group.Part, token))
         {

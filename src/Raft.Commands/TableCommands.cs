@@ -151,10 +151,10 @@ internal sealed class TableCommands(ServerOptions options)
         var onlyGroup = parsed.GetValue(options.Group);
         var tables = new SortedSet<string>(StringComparer.Ordinal);
         var codec = options.Backups.CodecOf(parsed);
-        await using var archive = await BackupFiles.OpenSeekableAsync(file, parsed);
+        await using var backup = await BackupFiles.OpenSeekableAsync(file, parsed);
         try
         {
-            await foreach (var (group, row) in BackupRows.ReadAsync(archive, codec, onlyGroup, cancellationToken))
+            await foreach (var (group, row) in BackupRows.ReadAsync(backup, codec, onlyGroup, cancellationToken))
             {
                 tables.Add(row.Table);
                 if (only is null || row.Table == only)

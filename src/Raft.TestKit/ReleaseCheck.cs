@@ -1,6 +1,6 @@
 using System.Text;
-using Raft.Backups.Stores;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Backups.Stores;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Transactions;
 
@@ -11,7 +11,7 @@ namespace Raft.TestKit;
 /// written by earlier releases.
 /// </summary>
 /// <param name="file">
-/// The path of the samples file, usually next to your tests, which is created if it does not exist; or that of a backup archive.
+/// The path of the samples file, usually next to your tests, which is created if it does not exist; or that of a backup.
 /// </param>
 /// <remarks>
 /// The first run writes your samples to the file. Later runs append each sample whose JSON shape is new. Commit the file with
@@ -142,22 +142,22 @@ public sealed class ReleaseCheck(string file)
     /// Checks this release of a <see cref="TypedStateMachine{TState}"/> against a backup, as a new server checks its data: the
     /// declared types, and every key, row, migration, index value, timer and outbox message (docs/guide/releases.md).
     /// </summary>
-    /// <param name="group">The name of the group in the archive, which is this check's file.</param>
+    /// <param name="group">The name of the group in the backup, which is this check's file.</param>
     /// <param name="factory">Creates an empty state machine.</param>
     /// <param name="messageTypes">The types of the outbox messages, as their handlers declare them; by default none.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
     /// <exception cref="StateMachineCheckException">The release would be refused. The message names the findings.</exception>
-    /// <exception cref="InvalidDataException">The archive is damaged, or has no typed state machine of that name.</exception>
-    /// <exception cref="FileNotFoundException">The archive does not exist.</exception>
+    /// <exception cref="InvalidDataException">The backup is damaged, or has no typed state machine of that name.</exception>
+    /// <exception cref="FileNotFoundException">The backup does not exist.</exception>
     /// <remarks>It holds the group's rows in memory. It does not know your quota.</remarks>
     public async Task ReadBackupAsync(
         string group, Func<TypedStateMachine> factory, IEnumerable<Type>? messageTypes = null,
         CancellationToken cancellationToken = default)
     {
-        using var archive = File.OpenRead(file);
+        using var backup = File.OpenRead(file);
         var check = new BackupCheck(factory, messageTypes ?? []);
         var codec = new ObjectCodec(EncryptionKeys.Read((nameof(EncryptionKey), EncryptionKey), file: default));
-        RequireNone(await check.RunAsync(archive, codec, group, cancellationToken).ConfigureAwait(false));
+        RequireNone(await check.RunAsync(backup, codec, group, cancellationToken).ConfigureAwait(false));
     }
 
     private void RequireFileInCI()

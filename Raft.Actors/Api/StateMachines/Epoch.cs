@@ -43,7 +43,7 @@ public readonly record struct Epoch(EpochCause Cause, long Revision, long Timest
     /// <returns>A number above <paramref name="lastKnown"/>: normally the Unix time in microseconds.</returns>
     public long ContinueAfter(long lastKnown)
     {
-        // Rewinds cannot be counted, because the count is rewound too: an archive may be restored twice, and a survivor may have
+        // Rewinds cannot be counted, because the count is rewound too: a backup may be restored twice, and a survivor may have
         // missed an earlier recovery. Only the clock relates such histories, and it advances faster than any log.
         var clock = Math.Max(0, Timestamp) * NumbersPerMillisecond;
         if (lastKnown < clock + NumbersPerMillisecond)

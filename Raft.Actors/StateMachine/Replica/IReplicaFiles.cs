@@ -57,7 +57,7 @@ internal interface IReplicaFiles
     /// <summary>
     /// Lazily writes an in-memory state to the quarantine, yielding the number of bytes written in each step.
     /// </summary>
-    /// <remarks>An entry's archive is never replaced. Only those of the latest entries are kept.</remarks>
+    /// <remarks>An entry's backup is never replaced. Only those of the latest entries are kept.</remarks>
     /// <param name="term">The term of the entry that sets the state aside.</param>
     /// <param name="index">The index of that entry.</param>
     /// <param name="content">The bytes of a <see cref="QuarantineBackup"/>.</param>

@@ -29,7 +29,7 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
 
     private string CreatingPath => Path.Combine(directory, "state-creating");
 
-    /// <summary>Returns the file name of an entry's archive. The names sort in log order.</summary>
+    /// <summary>Returns the file name of an entry's backup. The names sort in log order.</summary>
     public static string BackupName(long term, long index) =>
         FormattableString.Invariant($"state-{term:D19}-{index:D19}.raftbackup");
 

@@ -99,7 +99,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// </summary>
     public void SkipTo(long time)
     {
-        // The value comes from an archive. The cap leaves room to count on.
+        // The value comes from a backup. The cap leaves room to count on.
         var skipped = Math.Max(0, Math.Min(time, long.MaxValue / 2) - _time);
         _time += skipped;
         _expiry.Clear();

@@ -5,7 +5,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.StateMachine.Verifying;
 
 /// <summary>
-/// Encodes an outvoted in-memory state as a backup archive of one group, which <c>raftctl backup restore</c> reads.
+/// Encodes an outvoted in-memory state as a backup of one group, which <c>raftctl backup restore</c> reads.
 /// </summary>
 internal sealed record QuarantineBackup(
     string Group, GroupIdentity Identity, string StateMachine, long Index, int Version, DateTimeOffset Time)
@@ -13,7 +13,7 @@ internal sealed record QuarantineBackup(
     /// <inheritdoc cref="BeginRestore.LogTime" />
     public long LogTime { get; init; }
 
-    /// <summary>Lazily enumerates the archive. Each buffer is valid only until the next one is requested.</summary>
+    /// <summary>Lazily enumerates the backup. Each buffer is valid only until the next one is requested.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Write(IEnumerable<ReadOnlyMemory<byte>> blocks)
     {
         var id = new Guid([.. BitConverter.GetBytes(Time.UtcTicks), .. BitConverter.GetBytes(Index)]);

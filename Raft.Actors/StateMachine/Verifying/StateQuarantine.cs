@@ -23,12 +23,12 @@ internal sealed class StateQuarantine(
             return;
         }
 
-        var archive = new QuarantineBackup(
+        var backup = new QuarantineBackup(
             replica.Settings.Group, group, state.StateMachineName, state.LastApplied, state.Version, replica.Clock.Now)
         {
             LogTime = state.Sessions.Time,
         };
-        var content = replica.Space.Limit(archive.Write(BlocksOf(snapshot)));
+        var content = replica.Space.Limit(backup.Write(BlocksOf(snapshot)));
         var steps = replica.Files.QuarantineSnapshot(result.Term, result.Index, content);
         _quarantineWriter = readers.Start(steps, snapshot, bytesPerSecond: 0);
 

@@ -7,7 +7,7 @@ namespace Raft.Actors.Storage.Files;
 
 /// <summary>
 /// Creates every file and directory that may hold replicated data, closed to other users and without following a symbolic link.
-/// On Unix they get the modes 0600 and 0700. On Windows a server's directory and an archive admit only their creator, SYSTEM and
+/// On Unix they get the modes 0600 and 0700. On Windows a server's directory and a backup admit only their creator, SYSTEM and
 /// the administrators; what is inside the directory inherits that, so that an administrator's command locks no server out.
 /// </summary>
 internal static class PrivateFiles

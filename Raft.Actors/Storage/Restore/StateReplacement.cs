@@ -21,7 +21,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
     /// <summary>
     /// The log time, in milliseconds, after which a restore without progress is abandoned. It is long, because a complete upload
-    /// waits until all other groups of its archive are prepared.
+    /// waits until all other groups of its backup are prepared.
     /// </summary>
     public const long ExpiryMilliseconds = 30 * 60_000;
 
@@ -430,7 +430,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
     private RestoreRefused NotInProgress(long id)
     {
-        // Clients that restore the same archive at the same time share its upload.
+        // Clients that restore the same backup at the same time share its upload.
         if (id > 0 && id == _completedId)
         {
             return new($"another client completed restore {id}", RaftOutcome.Unknown);

@@ -4,7 +4,7 @@ using Raft.Actors.Protocol.Serialization;
 
 namespace Raft.Actors.Storage.Snapshots;
 
-/// <summary>The kinds of record in an archive. The numeric values are part of the format.</summary>
+/// <summary>The kinds of record in a backup. The numeric values are part of the format.</summary>
 internal enum RecordKind : byte
 {
     /// <summary>The first record: the backup's ID.</summary>
@@ -27,9 +27,9 @@ internal enum RecordKind : byte
 }
 
 /// <summary>
-/// The format of a backup archive: the magic, then records. Each has a kind (1 byte), a length (4 bytes, little-endian), a
+/// The format of a backup: the magic, then records. Each has a kind (1 byte), a length (4 bytes, little-endian), a
 /// payload, and the CRC-32C of all records up to there, which also detects records that are missing or out of order. ZIP and tar
-/// do not fit: an archive is written and restored as a stream, and each block must be verified before it is restored.
+/// do not fit: a backup is written and restored as a stream, and each block must be verified before it is restored.
 /// </summary>
 internal sealed class BackupRecords
 {
@@ -40,7 +40,7 @@ internal sealed class BackupRecords
 
     public BackupRecords() => _buffer.Write(Magic);
 
-    /// <summary>The first bytes of an archive. The last one is the format version.</summary>
+    /// <summary>The first bytes of a backup. The last one is the format version.</summary>
     public static ReadOnlySpan<byte> Magic => "RAFTBKUP\u0004"u8;
 
     /// <summary>The number of bytes that <see cref="Take"/> would return.</summary>

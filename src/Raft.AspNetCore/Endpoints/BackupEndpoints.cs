@@ -7,7 +7,7 @@ using Raft.Messages;
 namespace Raft.AspNetCore.Endpoints;
 
 /// <summary>
-/// The endpoints of all groups together: <c>POST /backup</c> downloads an archive, and <c>POST /restore</c> restores one. Each
+/// The endpoints of all groups together: <c>POST /backup</c> downloads a backup, and <c>POST /restore</c> restores one. Each
 /// is a single request that any server can serve, so both work through a load balancer.
 /// </summary>
 internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archive, EndpointSettings settings)
@@ -66,7 +66,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         context.Response.Headers.CacheControl = "no-store";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
 
-        // A later failure is the archive's last record. It also propagates, so that the web server logs it and cuts the
+        // A later failure is the backup's last record. It also propagates, so that the web server logs it and cuts the
         // response short; otherwise a client such as curl would report success.
         try
         {
@@ -79,8 +79,8 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     }
 
     /// <summary>
-    /// Restores the archive in the body. It is preceded by an archive that has only its manifest, which the client can know only
-    /// by having verified the whole file. If entities are restored, the body has the archive twice: to check, and to restore.
+    /// Restores the backup in the body. It is preceded by a backup that has only its manifest, which the client can know only
+    /// by having verified the whole file. If entities are restored, the body has the backup twice: to check, and to restore.
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {
@@ -99,7 +99,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
             var head = new BackupReader(body);
             var manifest = await head.ReadAsync(aborted) == RecordKind.Manifest
                 ? BackupFormat.ReadManifest(head.Payload)
-                : throw new InvalidDataException("the archive must be preceded by its manifest; use 'raftctl backup restore'");
+                : throw new InvalidDataException("the backup must be preceded by its manifest; use 'raftctl backup restore'");
             response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, body, options, aborted));
         }
         catch (InvalidDataException invalid)

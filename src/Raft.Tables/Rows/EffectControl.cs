@@ -44,7 +44,7 @@ internal readonly record struct EffectControl(string? Origin, EffectKinds Paused
     /// </summary>
     public EffectControl AfterRestore(EffectControl backup, StateHeader backupHeader, Epoch epoch)
     {
-        // A new group has no origin, and a snapshot that is restored without its archive has nothing else.
+        // A new group has no origin, and a snapshot that is restored without its backup has nothing else.
         var isForeign = epoch.IsForeign || (backupHeader.IsInitialized && (Origin is null || Origin != backup.Origin));
         var paused = isForeign ? EffectKinds.All : Paused | backup.Paused;
         return new EffectControl(Origin, paused, isForeign || IsCopy || backup.IsCopy, backupHeader.LastNumber);

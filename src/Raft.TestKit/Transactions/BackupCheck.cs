@@ -7,7 +7,7 @@ using Raft.Tables.Serving;
 
 namespace Raft.TestKit.Transactions;
 
-/// <summary>Runs a new server's data check on a group's state in a backup archive.</summary>
+/// <summary>Runs a new server's data check on a group's state in a backup.</summary>
 /// <param name="factory">Creates an empty state machine of this release.</param>
 /// <param name="messageTypes">The types that this release's outbox handlers take.</param>
 internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<Type> messageTypes)
@@ -22,10 +22,10 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
     private long _findings;
 
     /// <summary>Returns what this release cannot use in a group's data.</summary>
-    /// <exception cref="InvalidDataException">The archive is damaged, or lacks a typed state machine of that name.</exception>
-    public async Task<List<string>> RunAsync(Stream archive, ObjectCodec codec, string name, CancellationToken cancellationToken)
+    /// <exception cref="InvalidDataException">The backup is damaged, or lacks a typed state machine of that name.</exception>
+    public async Task<List<string>> RunAsync(Stream backup, ObjectCodec codec, string name, CancellationToken cancellationToken)
     {
-        var manifest = await BackupClient.VerifyWithAsync(codec, archive, cancellationToken).ConfigureAwait(false);
+        var manifest = await BackupClient.VerifyWithAsync(codec, backup, cancellationToken).ConfigureAwait(false);
         var group = manifest.Groups.FirstOrDefault(one => one.Name == name) ?? throw new InvalidDataException(
             $"the backup has no group '{name}'; pass one of {string.Join(", ", manifest.Groups.Select(static one => one.Name))}");
         var needed = group.Part.Version;
@@ -34,8 +34,8 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
             return [$"the data has passed migration {needed}, which this release lacks; keep all earlier migrations"];
         }
 
-        archive.Position = 0;
-        using var decoded = codec.DecodeBackup(archive);
+        backup.Position = 0;
+        using var decoded = codec.DecodeBackup(backup);
         var reader = new BackupReader(decoded);
         var machine = await LoadAsync(reader.BlocksOfAsync(group.Part, cancellationToken)).ConfigureAwait(false);
         Check(machine, cancellationToken);
