@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.Hosting.Health;
@@ -43,7 +42,8 @@ public sealed class ArchiveRestoreTests
     public async Task Damage_to_any_object_changes_nothing_and_the_intact_archive_restores_every_note()
     {
         // The base and the log each exceed what a replay keeps in memory.
-        string[] notes = [.. Enumerable.Range(0, 120).Select(static _ => RandomNumberGenerator.GetHexString(40_000))];
+        var random = new Random(122);
+        string[] notes = [.. Enumerable.Range(0, 120).Select(_ => random.GetHexString(40_000))];
         await using var cluster = new ArchivingCluster();
         await LoseAsync(cluster, notes);
         var newest = cluster.Objects("base")[^1];

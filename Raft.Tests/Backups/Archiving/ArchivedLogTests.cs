@@ -21,7 +21,7 @@ public sealed class ArchivedLogTests : IDisposable
 
     public ArchivedLogTests()
     {
-        var codec = new ObjectCodec(EncryptionKeys.Parse("a key", RandomNumberGenerator.GetHexString(64)));
+        var codec = new ObjectCodec(EncryptionKeys.Parse("a key", new string('a', 64)));
         _store = new EncodedStore(new FolderStore(_directory["store"]), codec);
         _folder = new TimelineFolder(_store, "group", Timeline.Create(new GroupIdentity(1), term: 2, number: 0));
     }
@@ -118,8 +118,9 @@ public sealed class ArchivedLogTests : IDisposable
         var written = new List<string>();
         foreach (var index in Between(Base.Last.Index, LastIndex))
         {
-            var data = new EncodedPayload(PayloadFormat.Bytes, RandomNumberGenerator.GetBytes(entryBytes));
-            var entry = EntryAt(index) with { Data = data };
+            var bytes = new byte[entryBytes];
+            new Random((int)index).NextBytes(bytes);
+            var entry = EntryAt(index) with { Data = new EncodedPayload(PayloadFormat.Bytes, bytes) };
             await _folder.WriteAsync(new ArchiveSegment(LogPosition.Of(EntryAt(index - 1)), [entry], []), default);
             written.Add(DigestOf(entry));
         }
