@@ -153,7 +153,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             _logger.Warning(
-                "{Server} failed to delete a spare journal file: {Reason}; it will retry after the next snapshot",
+                "{Server} failed to delete old journal events: {Reason}; it will retry after the next snapshot",
                 _persistenceId, exception.Message);
         }
     }
