@@ -170,8 +170,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "if (isOld || ", "if ((isOld && end < 0) || "),
         ForStorage("reuse: damage counts as old data", "Storage/Segments/ReusedFile.cs",
             "Crc32C.Of(stored) == Binary", "Crc32C.Of(stored) != 1 + Binary"),
-        ForStorage("reuse: a torn write is followed by new records", "Storage/Segments/SegmentedLog.cs",
-            "_mustRoll |= _segments[^1].Header.IsReused;", ""),
         ForStorage("reuse: an erasure keeps the old files", "Storage/Segments/SegmentedLog.cs",
             "_spares.GiveUp(nextOrdinal: NextOrdinal);", ""),
         ForStorage("reuse: spare files are not bounded", "Storage/Segments/SpareFiles.cs", " || Count == MaxCount", ""),

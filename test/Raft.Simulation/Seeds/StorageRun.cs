@@ -22,6 +22,7 @@ internal sealed class StorageRun
     private readonly double _faultRate;
     private readonly double _errorShare;
     private bool _isAfterFault;
+    private bool _tearsAgain;
     private int _syncsUntilCrash;
     private int _steps;
     private int _stepsDone;
@@ -90,7 +91,12 @@ internal sealed class StorageRun
     {
         try
         {
-            if (_server.IsUp && _journal.IsRecovered)
+            if (_server.IsUp && _journal.IsRecovered && _tearsAgain)
+            {
+                _tearsAgain = false;
+                TearWrite();
+            }
+            else if (_server.IsUp && _journal.IsRecovered)
             {
                 _random.Pick<Action>(_actions)();
                 _isAfterFault &= _random.Chance(0.5);
@@ -129,13 +135,13 @@ internal sealed class StorageRun
         if (isReused)
         {
             _server.Count("segment reused");
-            _random.Pick<Action>(_journal.AppendEntries, Crash, TearWrite, TearWrite, DamageAndCrash, _journal.LoseReuse)();
+            _random.Pick<Action>(Crash, TearWrite, TearTwoWrites, TearTwoWrites, DamageAndCrash, _journal.LoseReuse)();
         }
 
-        void TearWrite()
+        void TearTwoWrites()
         {
-            _syncsUntilCrash = _random.Pick(1, 1, 2);
-            _journal.AppendEntries();
+            _tearsAgain = true;
+            TearWrite();
         }
 
         void DamageAndCrash()
@@ -143,6 +149,12 @@ internal sealed class StorageRun
             _journal.DamageSegment();
             Crash();
         }
+    }
+
+    private void TearWrite()
+    {
+        _syncsUntilCrash = _random.Pick(1, 1, 1, 2);
+        _journal.AppendEntries();
     }
 
     private void Recover()

@@ -76,6 +76,23 @@ public sealed class ReusedSegmentTests : IDisposable
         }
     }
 
+    /// <summary>Its remains are neither old data nor zeros, so a second torn write over them would look like damage.</summary>
+    [Fact]
+    public void Torn_write_is_not_followed_by_new_records()
+    {
+        var (before, after, acknowledged, _) = WriteLastBatch(new Random(1));
+        var first = (SegmentHeader.TryDecode(after)!.RecordsStart + BytesOf(acknowledged)) / Sector;
+        SectorOf(before, first).CopyTo(SectorOf(after, first));
+        var torn = Newest;
+        FileContent.Replace(torn, after);
+
+        using var log = Open();
+        Append(log, [[1]]);
+
+        Assert.Equal([.. acknowledged, [1]], Read(log));
+        Assert.Equal(after, ReadShared(torn));
+    }
+
     [Fact]
     public void Lost_write_is_detected_by_a_later_one_or_by_the_confirmed_mark()
     {
