@@ -43,7 +43,7 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
 internal static class ProtocolVersion
 {
     /// <summary>The protocol version that this library sends.</summary>
-    public const byte Current = 17;
+    public const byte Current = 18;
 
     /// <summary>Returns whether this library can read messages of the given protocol version.</summary>
     public static bool IsSupported(byte version) => version == Current;

@@ -8,7 +8,7 @@ namespace Raft.Actors.Protocol.Serialization;
 internal static class RequestFormat
 {
     /// <summary>The version that this library writes.</summary>
-    public const byte Version = 5;
+    public const byte Version = 6;
 
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
