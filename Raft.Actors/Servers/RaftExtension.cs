@@ -19,8 +19,11 @@ using Raft.Settings;
 
 namespace Raft;
 
-/// <summary>The Akka.NET extension that starts Raft servers in an actor system, one for each group.</summary>
-/// <remarks>This type is thread-safe. To send commands and queries to a group, use a <c>RaftClient</c>.</remarks>
+/// <summary>The Akka.NET extension that registers the library's serializer, and holds an actor system's servers.</summary>
+/// <remarks>
+/// This type is thread-safe. You need it only in an actor system that sends requests straight to a remote server's actor,
+/// without <see cref="RaftRemoting.Defaults"/> or a <c>RaftClient</c>. To start a server, call <c>StartRaft</c>.
+/// </remarks>
 /// <seealso cref="RaftSystem"/>
 public sealed class RaftExtension : IExtension
 {

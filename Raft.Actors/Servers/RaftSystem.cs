@@ -76,44 +76,34 @@ public static class RaftSystem
         CreateClient(name, config, Contracts.In(contracts));
 
     /// <summary>Starts this actor system's server of a group, with the settings in the system's configuration.</summary>
-    /// <param name="system">An actor system from <c>Create</c>.</param>
+    /// <param name="system">An actor system from <c>Create</c>, or one of your own with a <see cref="RaftStorage"/>.</param>
     /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
     /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>
-    /// <returns>
-    /// The actor that accepts <see cref="Apply"/> and the other requests; see <see cref="RaftExtension"/>.
-    /// </returns>
-    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
-    public static IActorRef StartRaft(this ActorSystem system, Func<IStateMachine> stateMachine, string? group = null) =>
-        RaftExtension.Get(system).Start(SettingsOf(system, group), stateMachine);
-
-    // An instance method would hide the overload that Raft.Tables adds for typed state machines.
-    /// <summary>Starts an actor system's server of a Raft group at <c>/user/raft-{group}</c>.</summary>
-    /// <param name="raft">The extension of the actor system.</param>
-    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
-    /// <param name="stateMachine">
-    /// A factory that creates an empty state machine. It is called again after each restart of the node.
-    /// </param>
     /// <param name="changes">
     /// The state machine's change feed, which serves watches (<see cref="ReadChanges"/>). The default,
     /// <see langword="null"/>, disables watches.
     /// </param>
     /// <returns>
-    /// The actor that accepts the server's requests. It lives as long as the actor system. If the node fails, this actor
-    /// restarts it and responds with <see cref="Unavailable"/> in the meantime.
+    /// The actor that accepts <see cref="Apply"/> and the other requests, at <c>/user/raft-{group}</c>. It lives as long as the
+    /// actor system. If the node fails, this actor restarts it and responds with <see cref="Unavailable"/> in the meantime.
     /// </returns>
-    /// <exception cref="RaftConfigurationException">
-    /// The settings are inconsistent with each other or with the actor system's configuration.
-    /// </exception>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
     /// <remarks>
     /// The node shuts down gracefully with the actor system. Await <see cref="ActorSystem.WhenTerminated"/> in <c>Main</c>:
     /// on SIGTERM, Akka.NET terminates the actor system but not the process.
     /// </remarks>
-    public static IActorRef Start(
+    public static IActorRef StartRaft(
+        this ActorSystem system, Func<IStateMachine> stateMachine, string? group = null, ChangeFeed? changes = null) =>
+        RaftExtension.Get(system).Start(SettingsOf(system, group), stateMachine, changes);
+
+    // An instance method would hide the overload that Raft.Tables adds for typed state machines.
+    /// <summary>Starts a server with the given settings, instead of those in the actor system's configuration.</summary>
+    internal static IActorRef Start(
         this RaftExtension raft, RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null) =>
         raft.StartServer(settings, stateMachine, changes, layer: null);
 
+    /// <summary>Reads the settings of a server that <c>StartRaft</c> starts.</summary>
     internal static RaftSettings SettingsOf(ActorSystem system, string? group)
     {
         var config = system.Settings.Config;

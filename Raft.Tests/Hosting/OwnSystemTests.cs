@@ -29,10 +29,9 @@ public sealed class OwnSystemTests
         var attempts = 0;
         using var stop = new CancellationTokenSource();
         var serving = ServeAsync();
-        using var host = Microsoft.Extensions.Hosting.Host.CreateDefaultBuilder().ConfigureServices(
-            services => services.AddAkka("raft", (akka, provider) =>
+        using var host = Microsoft.Extensions.Hosting.Host.CreateDefaultBuilder().ConfigureServices(services =>
         {
-            akka.AddHocon(
+            services.AddAkka("raft", akka => akka.AddHocon(
                 $$"""
                 akka {
                   actor.provider = remote
@@ -48,11 +47,11 @@ public sealed class OwnSystemTests
                   }
                 }
                 """,
-                HoconAddMode.Prepend);
+                HoconAddMode.Prepend));
 
             // To bootstrap, a server repeatedly asks its peer whether the peer has no state yet, which opens connections to
             // the peer.
-            akka.WithRaft(provider, raft => raft
+            services.AddRaft(raft => raft
                 .UseApplicationActorSystem("raft")
                 .AddGroup("g", static () => new RecordingStateMachine([]))
                 .AddHocon($$"""
@@ -66,7 +65,7 @@ public sealed class OwnSystemTests
                       storage.directory = {{HoconText.Quote(directory["data"])}}
                     }
                     """));
-        })).Build();
+        }).Build();
         await host.StartAsync();
         var system = host.Services.GetRequiredService<ActorSystem>();
         var client = RaftRuntime.Of(system).GetClient("g");

@@ -175,23 +175,30 @@ public sealed class RaftBuilderTests : IDisposable
     }
 
     [Theory]
-    [InlineData("raft.server-id = n1", false, "Pass it to the Raft builder's AddHocon")]
-    [InlineData("raft.storage.directory = elsewhere", false, "sets raft.storage.directory")]
-    [InlineData("akka.loglevel = OFF", true, "The host starts Raft twice")]
-    public async Task Raft_configured_in_two_places_fails_startup(string hocon, bool callsWithRaft, string expected)
+    [InlineData("raft.server-id = n1", "Pass it to the Raft builder's AddHocon")]
+    [InlineData("raft.storage.directory = elsewhere", "sets raft.storage.directory")]
+    public async Task Raft_configured_in_two_places_fails_startup(string hocon, string expected)
     {
         var builder = new HostApplicationBuilder();
-        builder.Services.AddRaft(static raft => raft.UseTemporaryServer().AddLocks()).AddAkka("app", (akka, provider) =>
-        {
-            akka.AddHocon(hocon, HoconAddMode.Prepend);
-            if (callsWithRaft)
-            {
-                akka.WithRaft(provider, static raft => raft.UseTemporaryServer().AddLocks());
-            }
-        });
+        builder.Services.AddRaft(static raft => raft.UseTemporaryServer().AddLocks());
+        builder.Services.AddAkka("app", akka => akka.AddHocon(hocon, HoconAddMode.Prepend));
         using var host = builder.Build();
 
         Assert.Contains(expected, (await Assert.ThrowsAsync<RaftConfigurationException>(() => host.StartAsync())).Message);
+    }
+
+    [Fact]
+    public async Task Second_service_provider_fails_startup()
+    {
+        var builder = new HostApplicationBuilder();
+        builder.Services.AddRaft(static raft => raft.UseTemporaryServer().AddLocks()).AddAkka("app", static _ => { });
+        await using var early = builder.Services.BuildServiceProvider();
+        early.GetRequiredService<HostedRuntime>().ConfigureHostedActorSystem();
+        using var host = builder.Build();
+
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => host.StartAsync());
+
+        Assert.Contains("The host starts Raft twice", refusal.Message);
     }
 
     [Theory]

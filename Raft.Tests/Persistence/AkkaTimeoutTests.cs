@@ -65,11 +65,15 @@ public sealed class AkkaTimeoutTests
     public void Hosting_raises_Akka_default_timeouts_and_keeps_explicit_values(
         string hocon, int sharding, int queue, int recovery)
     {
-        using var provider = new ServiceCollection().AddLogging().BuildServiceProvider();
+        using var provider = new ServiceCollection()
+            .AddLogging()
+            .AddRaft(raft => raft.AddHocon(Client).AddHocon($"akka.loglevel = OFF\n{hocon}").AddPersistence())
+            .BuildServiceProvider();
         var builder = new AkkaConfigurationBuilder(new ServiceCollection(), "application")
             .AddHocon($"akka.loglevel = OFF\n{hocon}", HoconAddMode.Prepend)
-            .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append)
-            .WithRaft(provider, raft => raft.AddHocon(Client).AddHocon($"akka.loglevel = OFF\n{hocon}").AddPersistence());
+            .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append);
+
+        provider.GetRequiredService<HostedRuntime>().Configure(builder);
 
         // A key that is left unset reads as 0.
         Assert.Equal(

@@ -24,14 +24,12 @@ public sealed class PersistenceHostingTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Theory]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Events_written_during_graceful_shutdown_are_recovered_after_a_restart(bool usesWithRaft)
+    public async Task Events_written_during_graceful_shutdown_are_recovered_after_a_restart()
     {
         var large = new string('x', 3_000_000);
-        using (var first = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence(), usesWithRaft))
+        using (var first = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence()))
         {
             var entity = await ApplicationOf(first).StartAsync("ann");
             await entity.SaveAsync(large);
@@ -43,13 +41,12 @@ public sealed class PersistenceHostingTests : IDisposable
             await first.StopAsync();
         }
 
-        using var server = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence(), usesWithRaft);
+        using var server = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence());
         using var client = await StartAsync(
             raft => raft
                 .AddHocon(Server(_addresses[0]))
                 .AddHocon("raft.client-only = on, akka.remote.dot-netty.tcp.hostname = 127.0.0.1")
-                .AddPersistence(),
-            usesWithRaft);
+                .AddPersistence());
 
         Assert.Equal([large, "last words"], await ApplicationOf(client).RecoverAsync("ann"));
         using var deadline = new CancellationTokenSource(EntityGroup.WaitTimeout);
@@ -227,7 +224,7 @@ public sealed class PersistenceHostingTests : IDisposable
     private static Task<HealthReport> ReadinessAsync(IHost host) =>
         host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(static check => check.Tags.Contains("ready"));
 
-    private static async Task<IHost> StartAsync(Action<RaftBuilder> raft, bool usesWithRaft = false, string hocon = "")
+    private static async Task<IHost> StartAsync(Action<RaftBuilder> raft, string hocon = "")
     {
         const string Settings = """
             akka { loglevel = OFF, stdout-loglevel = OFF, coordinated-shutdown.default-phase-timeout = 90s }
@@ -235,20 +232,9 @@ public sealed class PersistenceHostingTests : IDisposable
             """;
         var builder = new HostApplicationBuilder();
         builder.Logging.ClearProviders();
-        if (!usesWithRaft)
-        {
-            builder.Services.AddRaft(raft);
-        }
-
+        builder.Services.AddRaft(raft);
         builder.Services.AddHealthChecks();
-        builder.Services.AddAkka("application", (akka, provider) =>
-        {
-            akka.AddHocon($"{Settings}\n{hocon}", HoconAddMode.Prepend);
-            if (usesWithRaft)
-            {
-                akka.WithRaft(provider, raft);
-            }
-        });
+        builder.Services.AddAkka("application", akka => akka.AddHocon($"{Settings}\n{hocon}", HoconAddMode.Prepend));
         var host = builder.Build();
         await host.StartAsync();
         return host;

@@ -77,7 +77,7 @@ internal sealed class ApplicationGroups
         ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
 
     /// <summary>
-    /// Returns the servers of the builder, those started with <c>RaftExtension.Start</c> in the application's actor
+    /// Returns the servers of the builder, those started with <c>StartRaft</c> in the application's actor
     /// system, and those registered as services. The default group is first.
     /// </summary>
     public static StartedServer[] ServersOf(IServiceProvider services) =>

@@ -70,9 +70,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         }
     }
 
-    /// <summary>
-    /// Configures the actor system of <c>AddAkka</c>, if the host has one. Used with <c>AddRaft</c>. Idempotent.
-    /// </summary>
+    /// <summary>Configures the actor system of <c>AddAkka</c>, if the host has one. Idempotent.</summary>
     public HostedRuntime ConfigureHostedActorSystem()
     {
         if (_provider.GetService<AkkaConfigurationBuilder>() is { } akka)
@@ -113,26 +111,6 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             // Add the setup last, so that an actor system whose configuration failed is never mistaken for a configured one.
             akka.AddSetup(this);
         }
-    }
-
-    /// <summary>
-    /// Stops the runtime after the application's actors have stopped. Used with <c>WithRaft</c>, which registers no hosted
-    /// service.
-    /// </summary>
-    public void StopAfter(ActorSystem application)
-    {
-        // WhenTerminated waits only for the callback that was registered last, so register the callback again in the last
-        // phase of coordinated shutdown.
-        application.RegisterOnTermination(Stop);
-        CoordinatedShutdown.Get(application).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "stop-raft", () =>
-        {
-            application.RegisterOnTermination(Stop);
-            return Task.FromResult(Akka.Done.Instance);
-        });
-
-        // This blocks, because the process may exit once the system has terminated. Locks are not released, because hosted
-        // services may still be using them.
-        void Stop() => StopRuntimeAsync(releasesLocks: false).GetAwaiter().GetResult();
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -194,8 +172,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         if (akka.Setups.OfType<HostedRuntime>().Any())
         {
             throw new RaftConfigurationException(
-                "The host starts Raft twice; add all groups in services.AddRaft(…), or all in one akka.WithRaft(…). "
-                + "PersistKeysToRaft needs AddRaft.");
+                "The host starts Raft twice, because two service providers were built from its services; remove the call of "
+                + "BuildServiceProvider.");
         }
 
         // A separate Raft actor system would ignore server settings in the application's HOCON, and could then start an empty

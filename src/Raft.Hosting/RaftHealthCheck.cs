@@ -4,7 +4,7 @@ using Raft.Hosting.Health;
 
 namespace Raft.Hosting;
 
-/// <summary>A health check that can be registered with the host's services or with Akka.Hosting.</summary>
+/// <summary>A health check of a group or a feature, which <c>AddRaft</c> registers with the host's services.</summary>
 internal sealed record RaftHealthCheck(
     string Name,
     HealthStatus Failure,

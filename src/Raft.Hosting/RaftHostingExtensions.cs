@@ -1,4 +1,3 @@
-using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Raft.Hosting;
@@ -37,45 +36,5 @@ public static class RaftHostingExtensions
         }
 
         return services;
-    }
-
-    /// <summary>
-    /// Adds the groups that the builder declares from inside <c>AddAkka</c>, or from <c>ConfigureAkka</c> of
-    /// Akka.Hosting.TestKit. The service provider has been built by then, so clients cannot be injected: use
-    /// <c>IRequiredActor&lt;TStateMachine&gt;</c> or <see cref="RaftRuntime.Of"/>. The servers stop right after this actor
-    /// system.
-    /// </summary>
-    /// <param name="akka">
-    /// The builder of the application's actor system. Call this method before your own <c>WithActors</c>.
-    /// </param>
-    /// <param name="provider">The host's services, for its configuration, environment and loggers.</param>
-    /// <param name="configure">Declares groups, dictionaries, locks and so on.</param>
-    /// <returns>The same Akka builder, for chaining.</returns>
-    /// <exception cref="RaftConfigurationException">A setting is invalid, or the host starts Raft a second time.</exception>
-    /// <example>
-    /// <code>
-    /// builder.Services.AddAkka("shop", (akka, provider) => akka.WithRaft(provider, raft => raft.AddPersistence()));
-    /// </code>
-    /// </example>
-    public static AkkaConfigurationBuilder WithRaft(
-        this AkkaConfigurationBuilder akka, IServiceProvider provider, Action<RaftBuilder> configure)
-    {
-        ArgumentNullException.ThrowIfNull(akka);
-        ArgumentNullException.ThrowIfNull(provider);
-        ArgumentNullException.ThrowIfNull(configure);
-        var builder = new RaftBuilder(services: null);
-        configure(builder);
-        var hosted = new HostedRuntime(builder, provider);
-
-        // Register the shutdown first, so that the servers stop even if a later startup step fails.
-        hosted.Configure(akka.WithActors((system, _) => hosted.StopAfter(system)));
-        foreach (var check in RaftHealthCheck.AllOf(builder))
-        {
-            akka.WithHealthCheck(
-                check.Name, (_, _, cancellationToken) => check.RunAsync(hosted.Runtime, cancellationToken),
-                check.Failure, check.Tags);
-        }
-
-        return akka;
     }
 }

@@ -153,7 +153,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// <param name="application">The application's actor system.</param>
     /// <exception cref="InvalidOperationException">The actor system has no runtime.</exception>
     public static RaftRuntime Of(ActorSystem application) => Locate(application)?.Invoke() ?? throw new InvalidOperationException(
-        $"Actor system '{application.Name}' has no Raft runtime. In a host, call services.AddRaft(…) or akka.WithRaft(…); "
+        $"Actor system '{application.Name}' has no Raft runtime. In a host, call services.AddRaft(…); "
         + "otherwise pass the result of RaftRuntime.Start(…) as a setup to ActorSystem.Create.");
 
     /// <summary>Returns the client of a group, which finds the leader and retries what is safe to retry.</summary>
@@ -171,7 +171,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         where TValue : notnull => new ReplicatedDictionary<TKey, TValue>(ClientOfDictionary(name), name);
 
     /// <summary>
-    /// Returns the actor of this process's server in a group, as <c>RaftExtension.Start</c> does. Use it for requests
+    /// Returns the actor of this process's server in a group, as <c>StartRaft</c> does. Use it for requests
     /// about this particular server, such as <see cref="Observe"/> and <see cref="GetStatus"/>. Send commands through a
     /// client instead, because a follower refuses them.
     /// </summary>

@@ -48,7 +48,7 @@ internal static class RescueMode
         ? settings
         : throw new RaftConfigurationException(
             "Raft:Rescue decides which services the host gets, so it must have its value when services.AddRaft(…) is called; "
-            + "use the environment variable Raft__Rescue=true. akka.WithRaft(…) runs too late; move its calls to AddRaft.");
+            + "use the environment variable Raft__Rescue=true.");
 
     // The settings are validated later, when the services exist.
     private static bool IsRequested(IServiceCollection services, RaftBuilder builder)

@@ -13,22 +13,17 @@ public static class TypedServerExtensions
     /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
     /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>
     /// <param name="outbox">The handlers of the messages that its commands send; none by default.</param>
-    /// <inheritdoc cref="RaftSystem.StartRaft(ActorSystem, Func{IStateMachine}, string)"/>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid, <c>raft.types</c> lacks one of the <see cref="TypedStateMachine.MessageTypes"/>, or the state
+    /// cannot be serialized.
+    /// </exception>
+    /// <inheritdoc cref="RaftSystem.StartRaft(ActorSystem, Func{IStateMachine}, string, ChangeFeed)"/>
     public static IActorRef StartRaft(
         this ActorSystem system, Func<TypedStateMachine> stateMachine, string? group = null, OutboxHandlers? outbox = null) =>
         RaftExtension.Get(system).Start(RaftSystem.SettingsOf(system, group), stateMachine, outbox);
 
-    /// <summary>Starts an actor system's server of a group with a <see cref="TypedStateMachine{TState}"/>.</summary>
-    /// <param name="raft">The extension of the actor system.</param>
-    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
-    /// <param name="stateMachine">Creates an empty state machine. It is called now, and for each start of the node.</param>
-    /// <param name="outbox">The handlers of the messages that its commands send; none by default.</param>
-    /// <exception cref="RaftConfigurationException">
-    /// The settings are inconsistent, <c>raft.types</c> lacks one of the <see cref="TypedStateMachine.MessageTypes"/>, or the
-    /// state cannot be serialized.
-    /// </exception>
-    /// <inheritdoc cref="RaftSystem.Start(RaftExtension, RaftSettings, Func{IStateMachine}, ChangeFeed)"/>
-    public static IActorRef Start(
+    /// <summary>Starts a server with the given settings, instead of those in the actor system's configuration.</summary>
+    internal static IActorRef Start(
         this RaftExtension raft, RaftSettings settings, Func<TypedStateMachine> stateMachine, OutboxHandlers? outbox = null)
     {
         var listed = PayloadCodec.ResolveTypes(raft.ActorSystem.Settings.Config.GetStringList("raft.types", []));

@@ -20,13 +20,6 @@ public enum ApplyOnFollower : byte
 /// reference.conf.
 /// </summary>
 /// <remarks>Instances are immutable and thread-safe.</remarks>
-/// <example>
-/// Read the settings from HOCON and override one of them:
-/// <code>
-/// var settings = RaftSettings.Create(config) with { ApplyOnFollower = ApplyOnFollower.Forward };
-/// IActorRef raft = RaftExtension.Get(system).Start(settings, () => new Counter());
-/// </code>
-/// </example>
 [SettingsSection("raft")]
 public sealed record RaftSettings
 {

@@ -20,7 +20,7 @@ internal enum FeedState
 /// <para>A low-level state machine reports its changes by calling <see cref="Applied(in Command, ReadOnlySpan{KeyChange})"/>. The
 /// library reports restores itself. The class is thread-safe for one writer, the state machine, and any number of readers.</para>
 /// <para>Create one feed per server, outside the state machine factory. The feed outlives node restarts and ignores replayed
-/// commands. Pass it to <c>RaftExtension.Start</c>, which uses it to serve <see cref="ReadChanges"/>.</para>
+/// commands. Pass it to <c>StartRaft</c>, which uses it to serve <see cref="ReadChanges"/>.</para>
 /// </remarks>
 public sealed class ChangeFeed(long maxBytes)
 {

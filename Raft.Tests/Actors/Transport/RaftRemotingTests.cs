@@ -26,12 +26,10 @@ public sealed class RaftRemotingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Application_remoting_settings_override_the_defaults(bool before)
+    public async Task Application_remoting_settings_override_the_defaults(bool addsAkkaFirst)
     {
         const string applicationHocon = "akka.remote.dot-netty.tcp.maximum-frame-size = 1MiB";
-        var remote = await RemoteAsync((akka, provider) => _ = before
-            ? WithClient(akka.AddHocon(applicationHocon, HoconAddMode.Prepend), provider)
-            : WithClient(akka, provider).AddHocon(applicationHocon, HoconAddMode.Prepend));
+        var remote = await RemoteAsync(applicationHocon, addsAkkaFirst);
         Assert.Equal(1 << 20, remote.GetByteSize("dot-netty.tcp.maximum-frame-size"));
         Assert.Contains("RaftTransport", remote.GetString("dot-netty.tcp.transport-class"), StringComparison.Ordinal);
     }
@@ -103,24 +101,24 @@ public sealed class RaftRemotingTests
     public void Fallback_added_to_the_defaults_takes_effect() =>
         Assert.True(RaftRemoting.Defaults.WithFallback("raft.tls.insecure = on").GetBoolean("raft.tls.insecure"));
 
-    private static async Task<Config> RemoteAsync(Action<AkkaConfigurationBuilder, IServiceProvider> configure)
+    private static async Task<Config> RemoteAsync(string applicationHocon, bool addsAkkaFirst)
     {
-        using var host = Microsoft.Extensions.Hosting.Host.CreateDefaultBuilder().ConfigureServices(
-            services => services.AddAkka("raft", (akka, provider) =>
-        {
-            akka.AddHocon(
-                "akka { actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0 } }",
-                HoconAddMode.Prepend);
-            configure(akka, provider);
-        })).Build();
+        using var host = Microsoft.Extensions.Hosting.Host.CreateDefaultBuilder()
+            .ConfigureServices(services => _ = addsAkkaFirst ? AddClient(AddAkka(services)) : AddAkka(AddClient(services)))
+            .Build();
         await host.StartAsync();
         var remote = host.Services.GetRequiredService<ActorSystem>().Settings.Config.GetConfig("akka.remote");
         await host.StopAsync();
         return remote;
+
+        IServiceCollection AddAkka(IServiceCollection services) => services.AddAkka("raft", akka => akka
+            .AddHocon(
+                "akka { actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0 } }",
+                HoconAddMode.Prepend)
+            .AddHocon(applicationHocon, HoconAddMode.Prepend));
     }
 
-    private static AkkaConfigurationBuilder WithClient(AkkaConfigurationBuilder akka, IServiceProvider provider) => akka.WithRaft(
-        provider,
+    private static IServiceCollection AddClient(IServiceCollection services) => services.AddRaft(
         static raft => raft.UseApplicationActorSystem("raft").AddLocks().AddHocon(
             """raft { client-only = on, servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:1" }] }"""));
 }

@@ -16,26 +16,14 @@ public sealed class ServerLoggingTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Server_logs_to_the_application_Akka_logger_when_there_is_no_logging_provider(bool usesWithRaft)
+    [Fact]
+    public async Task Server_logs_to_the_application_Akka_logger_when_there_is_no_logging_provider()
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration.AddInMemoryCollection(
             [new("Raft:ServerId", "a"), new("Raft:Servers", $"a@{_endpoint}"), new("Raft:Storage:Directory", _directory.Path)]);
-        builder.Services.AddAkka("application", (akka, provider) =>
-        {
-            akka.AddHocon(RecordedLog.Hocon, HoconAddMode.Prepend).AddSetup(_log);
-            if (usesWithRaft)
-            {
-                akka.WithRaft(provider, static raft => raft.AddLocks());
-            }
-        });
-        if (!usesWithRaft)
-        {
-            builder.Services.AddRaft(static raft => raft.AddLocks());
-        }
+        builder.Services.AddAkka("application", akka => akka.AddHocon(RecordedLog.Hocon, HoconAddMode.Prepend).AddSetup(_log));
+        builder.Services.AddRaft(static raft => raft.AddLocks());
 
         using var host = builder.Build();
         await host.StartAsync();

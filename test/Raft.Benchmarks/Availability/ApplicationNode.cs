@@ -18,7 +18,7 @@ namespace Raft.Benchmarks.Availability;
 internal static class ApplicationNode
 {
     /// <summary>The ways to start a server. Only the first has the operator's routes.</summary>
-    public static readonly string[] Ways = ["AddRaft", "UseApplicationActorSystem", "WithRaft", "RaftRuntime", "RaftSystem"];
+    public static readonly string[] Ways = ["AddRaft", "UseApplicationActorSystem", "RaftRuntime", "RaftSystem"];
 
     private const string Group = "kv";
     private const int BlockedWorkItems = 500;
@@ -81,9 +81,6 @@ internal static class ApplicationNode
                 services.AddAkka("raft", akka => akka.AddHocon(config, HoconAddMode.Prepend));
                 services.AddRaft(raft => Configure(raft.UseApplicationActorSystem("raft")));
                 return static provider => provider.GetRequiredService<RaftRuntime>().GetServer(Group);
-            case "WithRaft":
-                services.AddAkka("application", (akka, provider) => akka.WithRaft(provider, Configure));
-                return static provider => RaftRuntime.Of(provider.GetRequiredService<ActorSystem>()).GetServer(Group);
             case "RaftRuntime":
                 var runtime = RaftRuntime.Start(Configure);
                 return _ => runtime.GetServer(Group);

@@ -26,8 +26,7 @@ public sealed class SmallFrameTests
             akka { loglevel = OFF, remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} } }
             """);
         var changes = new ChangeFeed(maxBytes: 8 << 20);
-        var settings = RaftSettings.Create(server.Settings.Config);
-        var supervisor = RaftExtension.Get(server).Start(settings, () => new Printer(changes), changes);
+        var supervisor = server.StartRaft(() => new Printer(changes), changes: changes);
         using var stock = ActorSystem.Create("stock", ConfigurationFactory.ParseString("""
             akka { loglevel = OFF, actor.provider = remote, remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 } }
             """));
