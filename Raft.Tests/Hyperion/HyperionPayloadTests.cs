@@ -27,6 +27,20 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
+    public void Number_of_any_type_round_trips_without_being_listed()
+    {
+        var codec = CodecOf();
+        object[] numbers =
+        [
+            sbyte.MinValue, byte.MaxValue, short.MinValue, ushort.MaxValue, int.MinValue, uint.MaxValue, long.MinValue,
+            ulong.MaxValue, 1.5f, 2.5, -12.50m,
+        ];
+
+        Assert.All(numbers, number => Assert.Equal(number, codec.Decode(codec.Encode(number))));
+        Assert.Equal(new List<decimal> { 1.5m }, codec.Decode(codec.Encode(new List<decimal> { 1.5m })));
+    }
+
+    [Fact]
     public void Null_and_raw_bytes_bypass_the_serializer()
     {
         var bytes = new byte[] { 1, 2 };

@@ -10,8 +10,11 @@ namespace Raft.Hyperion;
 /// </summary>
 internal sealed class PayloadTypes : ITypeFilter
 {
-    private static readonly FrozenSet<Type> AlwaysAllowed =
-        new[] { typeof(string), typeof(bool), typeof(int), typeof(long), typeof(double) }.ToFrozenSet();
+    private static readonly FrozenSet<Type> AlwaysAllowed = new[]
+    {
+        typeof(string), typeof(bool), typeof(sbyte), typeof(byte), typeof(short), typeof(ushort), typeof(int), typeof(uint),
+        typeof(long), typeof(ulong), typeof(float), typeof(double), typeof(decimal),
+    }.ToFrozenSet();
 
     private static readonly FrozenSet<Type> SimpleTypes =
         new[] { typeof(TimeSpan), typeof(DateOnly), typeof(TimeOnly) }.ToFrozenSet();
