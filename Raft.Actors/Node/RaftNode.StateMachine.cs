@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 

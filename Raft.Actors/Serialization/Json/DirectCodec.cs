@@ -1,7 +1,7 @@
 namespace Raft.Actors.Serialization.Json;
 
 /// <summary>
-/// The fast path of a <see cref="JsonContract"/>, for the simplest types (<see cref="DirectTypes"/>). It writes the contract's own
+/// A shortcut of a <see cref="JsonContract"/>, for the simplest types (<see cref="DirectTypes"/>). It writes the contract's own
 /// bytes. It declines every value and every JSON to which one of the contract's rules applies, so those rules and their errors
 /// exist only once. Thread-safe.
 /// </summary>

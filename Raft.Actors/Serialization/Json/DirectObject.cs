@@ -15,7 +15,8 @@ internal sealed record DirectProperty(PropertyInfo Info, byte[] Label, DirectCod
 /// <param name="info">The type's contract.</param>
 /// <param name="constructor">The constructor; null for a struct's default.</param>
 /// <param name="properties">The properties, in the contract's order.</param>
-internal sealed class DirectObject<T>(JsonTypeInfo info, ConstructorInfo? constructor, DirectProperty[] properties) : DirectCodec<T>
+internal sealed class DirectObject<T>(JsonTypeInfo info, ConstructorInfo? constructor, DirectProperty[] properties)
+    : DirectCodec<T>
 {
     private readonly bool _hasIdentity = ValueModel.Of(typeof(T)).HasIdentity;
 

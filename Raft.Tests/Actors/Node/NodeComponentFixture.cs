@@ -7,7 +7,6 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

@@ -1,6 +1,6 @@
 namespace Raft.Backups.Archiving;
 
-/// <summary>Decides which of a timeline's bases have expired. It reads no clock (docs/internals/archive.md, RetentionPolicy).</summary>
+/// <summary>Decides which of a timeline's bases have expired. It reads no clock (docs/internals/archive.md, Retention).</summary>
 internal static class RetentionPolicy
 {
     /// <summary>

@@ -275,7 +275,8 @@ internal static class EntityCodec
     private static EntityResult ReadResultBody(ref WireReader reader) => reader.Byte() switch
     {
         78 =>
-            new VersionedResult(new(reader.Index(), reader.Index(), reader.Index()), ReadUnversionedResult(reader.Byte(), ref reader)),
+            new VersionedResult(
+                new(reader.Index(), reader.Index(), reader.Index()), ReadUnversionedResult(reader.Byte(), ref reader)),
         var kind => ReadUnversionedResult(kind, ref reader),
     };
 

@@ -69,7 +69,8 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     public object Read(RowValue row) => Read(row, out _);
 
     /// <summary>Returns the object of a row, and its <see cref="RowValue.WasReadDirectly"/>.</summary>
-    public object Read(RowValue row, out bool wasReadDirectly) => Migrate(CodecOf(row).Read(Complete(row).Span, out wasReadDirectly), row);
+    public object Read(RowValue row, out bool wasReadDirectly) =>
+        Migrate(CodecOf(row).Read(Complete(row).Span, out wasReadDirectly), row);
 
     /// <summary>Returns the JSON of a row, with the stored defaults of the properties that it lacks.</summary>
     public ReadOnlyMemory<byte> Complete(RowValue row) =>

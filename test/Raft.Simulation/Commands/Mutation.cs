@@ -567,9 +567,11 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new($"storage: {name}", file, original, replacement) { Kind = SimulationKind.Storage };
 
     /// <summary>Creates a mutation of the package that the file's first folder names, such as <c>Backups/</c>.</summary>
-    private static Mutation ForPackage(string name, string file, string original, string replacement) =>
-        ForProduct(name, file[(file.IndexOf('/') + 1)..], original, replacement)
-            with { Project = $"src/Raft.{file[..file.IndexOf('/')]}" };
+    private static Mutation ForPackage(string name, string file, string original, string replacement)
+    {
+        var parts = file.Split('/', 2);
+        return ForProduct(name, parts[1], original, replacement) with { Project = $"src/Raft.{parts[0]}" };
+    }
 
     private static Mutation ForDurableState(string name, string file, string original, string replacement) =>
         new(name, file, original, replacement) { Kind = SimulationKind.Durable };

@@ -2,7 +2,6 @@ using Akka.Persistence;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Storage.Scrubbing;
-using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Tests.Actors.Node.Snapshotting;
 

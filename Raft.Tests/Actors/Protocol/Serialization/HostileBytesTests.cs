@@ -113,7 +113,7 @@ public sealed class HostileBytesTests
     [InlineData("j.e", "09FFFFFFFF0701")]
     [InlineData("r.s", "0BDD7FFFFFFFA167")]
     [InlineData("f.ir", "0B91DB7FFFFFFF")]
-    [InlineData("p.ae", "1101670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+    [InlineData("p.ae", "1201670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
         + "00000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {
