@@ -34,6 +34,9 @@ internal sealed partial record Mutation
         ForProduct("overlooked: a replica that is down loses its side of a dispute", "StateMachine/Verifying/CheckRules.cs",
             "if (Unresolved?.Find(check.ServerId, check.Journal) is { Outcome: ReplicaOutcome.Differs })", "if (Index < 0)")
             with { Needs = "ledger,divergence" },
+        ForProduct("overlooked: a skip waits for a voter whose snapshot is withheld",
+            "Node/Leader/Administration/SkipRequests.cs", " && !follower.IsSnapshotWithheld;", ";")
+            with { Needs = "divergence,skip" },
         ForProduct("overlooked: a recovery with a slow clock repeats revisions", "Api/StateMachines/Epoch.cs",
             "return lastKnown + BlindJump + (clock % BlindJump);", "return lastKnown + 1;")
             with { Needs = "ledger" },

@@ -119,7 +119,10 @@ internal sealed class SkipRequests(
             return $"server {id} has applied entry {request.Index}: fix the servers that cannot apply it";
         }
 
-        if (state.Configuration.IsVoter(id) && report.StoppedAt != request.Index && follower.NotServing is null)
+        // During a dispute, a voter that lags is denied its snapshot. It cannot reach the entry until a check has ended the
+        // dispute, and no check can run before the skip.
+        var mayApplyEntry = follower.NotServing is null && !follower.IsSnapshotWithheld;
+        if (state.Configuration.IsVoter(id) && report.StoppedAt != request.Index && mayApplyEntry)
         {
             return $"server {id} has applied entries up to {report.LastApplied} and has not stopped at entry {request.Index}; "
                 + "try again in a moment";
