@@ -89,7 +89,9 @@ internal static class ReusedFile
     {
         var table = file[SegmentHeader.LengthFor(header.PersistenceId)..];
         Span<byte> stored = stackalloc byte[SectorBytes];
-        for (var sector = (end + SectorBytes - 1) / SectorBytes; sector < file.Length / SectorBytes; sector++)
+
+        // The last record may be intact by chance, if its only byte in an unwritten sector equals the old one.
+        for (var sector = end / SectorBytes; sector < file.Length / SectorBytes; sector++)
         {
             var unmasked = file.Slice(sector * SectorBytes, SectorBytes);
             unmasked.CopyTo(stored);
@@ -100,7 +102,7 @@ internal static class ReusedFile
             // Beyond the old file's end, an unwritten sector has zeros.
             if (isOld || !stored.ContainsAnyExcept((byte)0))
             {
-                unmasked.Clear();
+                unmasked[Math.Max(0, end - (sector * SectorBytes))..].Clear();
             }
         }
     }

@@ -91,6 +91,12 @@ internal sealed class Segment : IDisposable
     {
         using (var file = fileSystem.Open(spare, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete))
         {
+            // Windows cannot sync a directory, so this is what makes the spare name durable there.
+            if (OperatingSystem.IsWindows())
+            {
+                file.Sync();
+            }
+
             header = ReusedFile.Format(file, header);
         }
 

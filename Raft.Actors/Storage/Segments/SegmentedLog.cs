@@ -420,6 +420,8 @@ internal sealed class SegmentedLog : IDisposable
         }
         catch
         {
+            // The page cache may now differ from the disk, so the file's fingerprints would be wrong.
+            _spares.GiveUp(NextOrdinal);
             _mustRoll = true;
             throw;
         }

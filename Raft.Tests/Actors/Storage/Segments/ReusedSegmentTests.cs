@@ -50,6 +50,31 @@ public sealed class ReusedSegmentTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Record_whose_last_byte_equals_the_old_one_in_an_unwritten_sector_is_no_damage()
+    {
+        byte[] before, body;
+        int sector;
+        using (var log = OpenWithSpare(fill: 7))
+        {
+            Append(log, [[1]]);
+            before = ReadNewest();
+            var start = SegmentHeader.TryDecode(before)!.RecordsStart + BytesOf([[1]]) + RecordHeader.Size;
+            sector = (start / Sector) + 3;
+            body = Filled((sector * Sector) + 1 - start, 9);
+            body[^1] = before[sector * Sector];
+            ReusedFile.ToggleMask(body.AsSpan(^1), sector * Sector, ordinal: 3);
+            Append(log, [body]);
+        }
+
+        var after = ReadNewest();
+        SectorOf(before, sector).CopyTo(SectorOf(after, sector));
+        FileContent.Replace(Newest, after);
+
+        using var recovered = Open();
+        Assert.Equal([[1], body], Read(recovered));
+    }
+
     /// <summary>The old file has the same values as the new records, so that unmasked sectors would equal the old ones.</summary>
     [Fact]
     public void Flipped_bit_or_garbled_sector_in_the_last_write_is_damage()
