@@ -88,6 +88,9 @@ internal sealed class ArchiveExport(
         await using var disposal = loaded.ConfigureAwait(false);
         var (replay, source, log, _, plan) = loaded;
         await ReportWhileAsync(ApplyAsync()).ConfigureAwait(false);
+
+        // The backup may need the disk space of the segments' copies.
+        loaded.Copies.Dispose();
         var (view, part) = await replay.RunAsync(replica => TakeView(replica, number)).ConfigureAwait(false);
         using (view)
         {
