@@ -10,7 +10,7 @@ internal sealed class ReaderPool : IDisposable
 
     private readonly ConcurrentStack<SqliteRows> _idle = new();
     private readonly string _path;
-    private readonly FileIdentity? _identity;
+    private readonly (FileIdentity?, FileIdentity?) _identities;
 
     // A file that was deleted, moved or replaced cannot be opened again, but its rows may be the last copy. This connection stays
     // open for their backup. It is null while a view has it.
@@ -20,13 +20,13 @@ internal sealed class ReaderPool : IDisposable
     public ReaderPool(string path)
     {
         _path = path;
-        _identity = FileIdentity.Of(path);
+        _identities = FindIdentities();
 
         // The first read opens the WAL too.
         Begin(Connect(), static rows => rows.Recent, KeepAsSpare).Dispose();
     }
 
-    private bool IsFileLost => FileIdentity.Of(_path) != _identity;
+    private bool IsFileLost => FindIdentities() != _identities;
 
     /// <summary>
     /// Opens a long-lived view on a dedicated connection, which is not pooled because the view may be disposed in the middle
@@ -91,8 +91,11 @@ internal sealed class ReaderPool : IDisposable
         }
     }
 
+    private (FileIdentity? Database, FileIdentity? Wal) FindIdentities() =>
+        (FileIdentity.Of(_path), FileIdentity.Of($"{_path}-wal"));
+
     private SqliteRows Connect() => IsFileLost
-        ? throw new IOException($"{_path} was deleted, moved or replaced, so only one backup at a time can read it; try again")
+        ? throw new IOException($"{_path} or its WAL is gone or replaced, so only one backup at a time can read it; try again")
         : new SqliteRows(new Database(_path, isReadOnly: true));
 
     private void KeepAsSpare(SqliteRows rows)
