@@ -316,7 +316,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                 break;
             case KeyValueResultKind.ConditionFailed when command.Condition.Kind == ConditionKind.None:
                 await JsonResponse.ErrorAsync(
-                    context, StatusCodes.Status404NotFound, "there is no such key to renew", RaftOutcome.NotDone);
+                    context, StatusCodes.Status404NotFound, "there is no such key; it may have expired", RaftOutcome.NotDone);
                 break;
             case KeyValueResultKind.ConditionFailed:
                 if (result.Existed)

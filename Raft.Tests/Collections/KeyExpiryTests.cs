@@ -58,7 +58,6 @@ public sealed class KeyExpiryTests
                     break;
                 case StepKind.PutKeeping:
                     Apply(KeyValueCommandCodec.Encode(put with { TimeToLive = KeyValueCommand.KeepTimeToLive }));
-                    model.TryAdd(step.Key, null);
                     break;
                 case StepKind.Renew:
                     var result = Apply(KeyValueCommandCodec.Encode(KeyValueCommand.Renew(put.Key, step.TimeToLive)));

@@ -36,6 +36,7 @@ public sealed class HttpKeyValueTests
     {
         await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
         Assert.Equal(HttpStatusCode.NotFound, await SendAsync(HttpMethod.Patch, "?ttl-ms=5"));
+        Assert.Equal(HttpStatusCode.NotFound, await SendAsync(HttpMethod.Put, "?ttl-ms=keep"));
 
         await SendAsync(HttpMethod.Put, "?ttl-ms=5000");
         Assert.Equal("5000", await ReadTimeLeftAsync());

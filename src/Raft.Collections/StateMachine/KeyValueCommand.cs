@@ -27,7 +27,7 @@ internal readonly record struct KeyValueCommand(
     ReadOnlyMemory<byte> Value,
     KeyValueCondition Condition)
 {
-    /// <summary>The <see cref="TimeToLive"/> of a put that leaves the key's expiry as it is.</summary>
+    /// <summary>The <see cref="TimeToLive"/> of a put that leaves an existing key's expiry as it is.</summary>
     public const long KeepTimeToLive = -1;
 
     /// <summary>

@@ -202,8 +202,12 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         static int OverheadOf(bool isExpiring) => KeyValueQuota.EntryOverhead + (isExpiring ? KeyValueQuota.ExpiryOverhead : 0);
     }
 
-    private static bool IsConditionMet(in KeyValueCommand command, KeyValueEntry? current) =>
-        command.Condition.IsSatisfiedBy(current) && (current is not null || command.Kind != KeyValueCommandKind.Renew);
+    private static bool IsConditionMet(in KeyValueCommand command, KeyValueEntry? current)
+    {
+        // A put that keeps the time of a key that has just expired would otherwise make it permanent.
+        var needsKey = command.Kind == KeyValueCommandKind.Renew || command.TimeToLive == KeyValueCommand.KeepTimeToLive;
+        return command.Condition.IsSatisfiedBy(current) && (current is not null || !needsKey);
+    }
 
     /// <summary>
     /// Returns the refusal of a change that grows the usage beyond the quota, or null. A store that is already above its quota
