@@ -126,7 +126,8 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeOutput output, Integ
 
     private static string DescribeFailure(BackgroundCheck check, string reason) => check switch
     {
-        BackgroundCheck.Hash => $"it failed to hash its state, so a divergence would go unnoticed: {reason}",
+        BackgroundCheck.Hash =>
+            $"it failed to hash its state, so a divergence would go unnoticed ('raftctl replica verify' tries again): {reason}",
         BackgroundCheck.StateScrub => $"it failed to scrub its state, so damage would go unnoticed: {reason}",
         _ => $"it failed to scrub a file, so damage would go unnoticed: {reason}",
     };
