@@ -27,9 +27,8 @@ internal static class EnumerationClasses
 
         // F# compares its records by value, although they have no operator.
         var hasEquality = FindEquality(type) is not null || type.GetInterface("IStructuralEquatable") is not null;
-        var mayMislead = isStored
-            ? !hasEquality || JsonContract.DerivedTypes(type).Append(type).Any(static one => CountData(one) > 1)
-            : !hasEquality && CountData(type) > 0;
+        var dataCount = JsonContract.DerivedTypes(type).Append(type).Max(CountData);
+        var mayMislead = isStored ? !hasEquality || dataCount > 1 : !hasEquality && dataCount > 0;
         if (!mayMislead || FindNames(type) is not [var first, var second, ..])
         {
             return null;
@@ -87,6 +86,10 @@ internal static class EnumerationClasses
     private static ILookup<Type, MemberInfo> IndexConstants(Assembly assembly) => ValueModel.LoadableTypesOf(assembly)
         .Where(static owner => !owner.FullName!.Contains('<') && !IsFSharpModule(owner))
         .SelectMany(ConstantsIn)
+
+        // No other class can compare with a private member, such as a test's fixture.
+        .Where(static constant =>
+            constant.Member is not (FieldInfo { IsPrivate: true } or PropertyInfo { GetMethod.IsPrivate: true }))
         .ToLookup(static constant => constant.Type, static constant => constant.Member);
 
     /// <summary>Every <c>let</c> in a module is a static member, so they show no intent.</summary>

@@ -290,7 +290,7 @@ internal sealed class SchemaComparison
                 initializer.DescribeVarying(Quote(path)),
             SchemaUse.Store when property.Default == PropertyDefault.Required =>
                 $"a constructor rejects the default of the new property {Quote(path)}; give it a [MissingValue]",
-            SchemaUse.Store => property.Initializer?.FindDispute(Quote(path)),
+            SchemaUse.Store when property.Default != string.Empty => property.Initializer?.FindDispute(Quote(path)),
             _ => null,
         };
     }

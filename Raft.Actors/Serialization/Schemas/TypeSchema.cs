@@ -187,7 +187,8 @@ internal sealed class TypeSchema(SchemaKind kind, string name)
         writer.Write7BitEncodedInt(typePosition);
         writer.Write(member.Value);
         writer.Write(member.Format);
-        writer.Write(withDefault || member.Default.StartsWith(PropertyDefault.DeclaredMark) ? member.Default : string.Empty);
+        var isStructural = member.Default is PropertyDefault.Required or [PropertyDefault.DeclaredMark, ..];
+        writer.Write(withDefault || isStructural ? member.Default : string.Empty);
         writer.Write(member.AllowsNull);
         writer.Write(member.ReplacesNull);
         writer.Write7BitEncodedInt(member.TupleNames.Length);

@@ -256,6 +256,15 @@ public sealed class DeclaredSchemaTests
     }
 
     [Fact]
+    public void Guard_that_a_later_release_adds_also_prevents_the_removal()
+    {
+        var group = Start(1, new Unguarded(1, "EUR"));
+        Assert.Null(Deploy<int, Guarded>(group));
+
+        Assert.Contains("a rollback could not read", Deploy<int, Row<int>>(group));
+    }
+
+    [Fact]
     public void Constructors_that_disagree_about_an_added_property_are_refused_with_both_values()
     {
         Assert.Contains("""[MissingValue("USD")] or [MissingValue("EUR")]""", Change<Row<int>, Disputed>(new(1)));
@@ -552,6 +561,8 @@ public sealed class DeclaredSchemaTests
     private sealed record InDollars(int Item, string Unit = "USD");
 
     private sealed record WasInEuros(int Item, [MissingValue("EUR")] string Unit = "USD");
+
+    private sealed record Unguarded(int Item, string Unit);
 
     private sealed record Guarded(int Item, string Unit)
     {

@@ -35,6 +35,7 @@ public sealed class PlainDataTests
     [InlineData(typeof(Internal), "'Internal.Count' is not public; add [JsonInclude]")]
     [InlineData(typeof(Unit), "static instances, such as 'Units.Metre' and 'Units.Second'")]
     [InlineData(typeof(Team), "static instances, such as 'Team.Red' and 'Team.Blue'")]
+    [InlineData(typeof(Stage), "static instances, such as 'Stage.Open' and 'Stage.Closed'")]
     [InlineData(typeof(Shelf), "'Shelf.View' is a view of the collection in 'Items'")]
     [InlineData(typeof(Store), "'Store.Names' is a view of the collection in 'Stock'")]
     [InlineData(typeof(ILookup<int, int>), "it is no standard collection")]
@@ -74,6 +75,7 @@ public sealed class PlainDataTests
     [InlineData(typeof(Status))]
     [InlineData(typeof(Rate))]
     [InlineData(typeof(Template))]
+    [InlineData(typeof(Parcel))]
     [InlineData(typeof(LazyShelf))]
     [InlineData(typeof(PassedShelf))]
     [InlineData(typeof(FSharpMap<string, FSharpSet<int>>))]
@@ -298,6 +300,28 @@ public sealed class PlainDataTests
     {
         public static readonly Signal Go = new GoSignal();
         public static readonly Signal Stop = new StopSignal();
+    }
+
+    private abstract class Stage
+    {
+        public static readonly Stage Open = new NamedStage { Name = "open" };
+        public static readonly Stage Closed = new NamedStage { Name = "closed" };
+    }
+
+    private sealed class NamedStage : Stage
+    {
+        public string Name { get; init; } = string.Empty;
+    }
+
+    private sealed record Parcel(int Width, int Weight);
+
+    private static class ParcelFixtures
+    {
+        private static readonly Parcel Small = new(1, 1);
+
+        public static int TotalWeight => Small.Weight + Large.Weight;
+
+        private static Parcel Large { get; } = new(9, 9);
     }
 
     private sealed class GoSignal : Signal;
