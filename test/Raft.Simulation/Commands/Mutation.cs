@@ -174,7 +174,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "_spares.GiveUp(nextOrdinal: NextOrdinal);", ""),
         ForStorage("reuse: spare files are not bounded", "Storage/Segments/SpareFiles.cs", " || Count == MaxCount", ""),
         ForStorage("reuse: a short disk keeps its spare files", "Storage/Segments/SegmentedLog.cs",
-            "_spares.GiveUp(NextOrdinal);", ""),
+            "_spares.GiveUp(NextOrdinal);\n        _spares.DeleteUnused();", "_spares.DeleteUnused();"),
         ForStorage("reuse: a file is renamed before its header is durable", "Storage/Segments/ReusedFile.cs", "file.Sync();", ""),
         ForStorage("reuse: the new name is not synced", "Storage/Segments/Segment.cs",
             "fileSystem.SyncDirectory(System.IO.Path.GetDirectoryName(path)!);", ""),
