@@ -79,8 +79,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             return;
         }
 
-        if (now.Integrity.Problem is { } problem && !problem.EndsWith("the disk cannot be read", StringComparison.Ordinal)
-            && !(server.Disk.Snapshots.WasDamaged && problem.StartsWith("the snapshot of entry", StringComparison.Ordinal)))
+        if (now.Integrity.Problem is { } problem && !IsInjected(problem, server))
         {
             Report($"false alarm on {server.Id}: {problem}");
             return;
@@ -138,6 +137,12 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
         _lastObservations[server.Id] = new LastObservation(node, now);
     }
+
+    // A failing disk refuses the reads of a scrub, and a scrub that could not run has not passed.
+    private static bool IsInjected(string problem, SimulatedServer server) =>
+        problem.EndsWith("the disk cannot be read", StringComparison.Ordinal)
+        || problem.EndsWith("the snapshot store cannot be read", StringComparison.Ordinal)
+        || (server.Disk.Snapshots.WasDamaged && problem.StartsWith("the snapshot of entry", StringComparison.Ordinal));
 
     /// <summary>
     /// Checks that a server with another group's data takes no part in this group: it is never elected, follows no leader and
