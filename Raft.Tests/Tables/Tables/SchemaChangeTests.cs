@@ -107,6 +107,23 @@ public sealed class SchemaChangeTests
     }
 
     [Fact]
+    public void Local_indexes_take_no_memory_once_their_last_row_is_deleted()
+    {
+        var group = new ScriptedGroup(1, static () => new Indexed());
+        group.Do(static (Indexed release) => release.Add(1, static key => new Euros(key)));
+        var machine = (TypedStateMachine)group.Leader.StateMachine!;
+        var table = machine.Schema.Tables.Single(static table => table.Indexes.Count > 0);
+        var row = machine.Rows.Store.Seek(table.Prefix, SeekMode.AtOrAfter)!.Value;
+        var corrections = new IndexCorrections(machine.Rows.Store);
+        corrections.Add(table, row, localKeys: []);
+        Assert.NotEqual(0, corrections.Bytes);
+
+        corrections.Remove(row.KeySpan, value: null);
+
+        Assert.Equal(0, corrections.Bytes);
+    }
+
+    [Fact]
     public void Release_without_a_table_keeps_it_and_one_with_other_keys_does_not_misread_it()
     {
         var group = Start(servers: 1, rows: 1);

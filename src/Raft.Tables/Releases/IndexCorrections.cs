@@ -10,10 +10,10 @@ namespace Raft.Tables.Releases;
 internal sealed class IndexCorrections(IRowReader store) : IRowReader
 {
     private readonly RowSet _added = new();
-    private readonly HiddenEntries _hidden = new(store);
 
     // All index keys of each row that has a correction. A write needs them to find the row's added entries.
     private readonly RowSet _keysByRow = new();
+    private HiddenEntries _hidden = new(store);
 
     public bool IsEmpty => _keysByRow.IsEmpty;
 
@@ -67,6 +67,12 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
             {
                 _added.Remove([.. indexKey.Span, .. rowKey]);
             }
+        }
+
+        // A hidden range outlives the entries that a write has deleted. Without corrections, no range hides anything.
+        if (IsEmpty && !_hidden.IsEmpty)
+        {
+            _hidden = new HiddenEntries(store);
         }
 
         if (!_hidden.IsEmpty && value is { } stored)
