@@ -153,7 +153,10 @@ internal sealed class TypedService(SimulatedCluster cluster, string name) : Serv
 
         if (machine.Rows.Sizes.HasTableRows && machine.Rows.Check is { Stamp.IsVerified: false } or { Bytes: > 0 })
         {
-            return $"a data check has not ended; {Name}: {machine.Rows.Check.Findings.Example}";
+            var check = machine.Rows.Check;
+            return $"a data check has not ended; {Name}: {check.Findings.Example} (verified: {check.Stamp?.IsVerified}, "
+                + $"complete: {check.IsComplete}, corrections: {check.HasCorrections}, {check.Bytes} bytes, "
+                + $"skipped rows: {check.Stamp?.HasSkippedRows}, own stamp: {check.Stamp?.Build == check.Build})";
         }
 
         if (machine.Schema.Tables.Find(table => !IsBackfilled(machine.Rows.Store, table)) is { } unfinished)

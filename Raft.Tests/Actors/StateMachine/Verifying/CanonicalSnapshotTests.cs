@@ -16,7 +16,7 @@ public sealed class CanonicalSnapshotTests
     [Fact]
     [Trait("Category", LongTest.Category)]
     public void Key_value_state_hashes_equally_after_replay_and_restore() => Compare(
-        "key-value/3 ff0bf7eb7ed2d208",
+        "key-value/4 eaa2c5fca0de658b",
         static () => new KeyValueStateMachine(),
         static (random, _) => BytesOf(KeyValueCommandCodec.Encode(random.Next(3) == 0
             ? KeyValueCommand.Delete(new[] { (byte)random.Next(20) })
