@@ -39,7 +39,7 @@ internal static class HostApplication
             application.MapHttpApi(http);
             await application.StartAsync();
             var health = ProcessHealth.Of(RuntimeOf(application).ActorSystem);
-            health.NextStartChecks.Enqueue(() => node.Host.Users.FindChangedToken(node.System));
+            health.TokenFiles = new NextStartCheck("a token file", () => node.Host.Users.FindChangedToken(node.System));
             return application;
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)

@@ -73,6 +73,11 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                 $"{fragile} is unavailable while {id} is stopped, because it has fewer than three voters; add a server first");
             return ExitCode.Failure;
         }
+        else if ((await server.GetJsonAsync("/cluster", cancellationToken))["keyProblem"] is { } keyProblem)
+        {
+            await parsed.Error().WriteLineAsync($"{id} may have the last copy of its encryption key: {keyProblem}");
+            return ExitCode.Failure;
+        }
 
         await output.WriteLineAsync($"{id} may be stopped");
         return ExitCode.Success;

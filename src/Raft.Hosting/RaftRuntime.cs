@@ -66,7 +66,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);
         health.IsReadyBeforeBootstrap = settings.IsReadyBeforeBootstrap;
         health.IsRescue = settings.IsRescue;
-        health.NextStartChecks.Enqueue(() => BackupSettings.FindLostKey(settings.Config, settings.BackupCodec));
+        health.KeyFile = new NextStartCheck(
+            "the key file", () => BackupSettings.FindLostKey(settings.Config, settings.BackupCodec));
         if (settings.IsRescue)
         {
             health.Advice[HealthCheckKind.Ready] = ProcessHealth.RescueReason;

@@ -53,6 +53,7 @@ internal static class ClusterEndpoints
         var cluster = new ClusterHealth([.. surveys.SelectMany(static survey => survey.Groups)]);
         var local = selected.ConvertAll(static server => new ServerHealth(server.System, server.Settings.Group));
         var checks = cluster.State == ClusterHealth.Healthy ? AllLocalChecks : ChecksWithoutNode;
+        var keyCheck = local[0].FindKeyProblemAsync(StatusTimeout, context.RequestAborted);
         var failedCheck = await FindFailedCheckAsync(local, checks, cluster.Verdict, context.RequestAborted);
         cluster = cluster with { FailedCheck = failedCheck };
         var self = servers[0].Settings.ServerId;
@@ -66,6 +67,7 @@ internal static class ClusterEndpoints
             LimitedBy = cluster.Weakest.Name,
             Server = self.Value,
             NeededBy = cluster.FindGroupsThatNeed(self).Select(static group => group.Name),
+            KeyProblem = await keyCheck,
             Groups = cluster.Groups.Select(Show),
         });
     }

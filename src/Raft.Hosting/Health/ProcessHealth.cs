@@ -11,11 +11,11 @@ internal sealed class ProcessHealth : IExtension
     /// <summary>Recommendations for the process's settings. They are shown with a check, but never fail it.</summary>
     public ConcurrentDictionary<HealthCheckKind, string> Advice { get; } = new();
 
-    /// <summary>
-    /// Checks of the files that only a start reads, such as keys. Each describes what the next start would find wrong, or
-    /// returns null. They fail the <see cref="HealthCheckKind.Disk"/> check.
-    /// </summary>
-    public ConcurrentQueue<Func<string?>> NextStartChecks { get; } = new();
+    /// <summary>Checks that the next start would find the key that the process encrypts with; null before the start.</summary>
+    public NextStartCheck? KeyFile { get; set; }
+
+    /// <summary>Checks that the next start would find the same tokens; null if the process reads none.</summary>
+    public NextStartCheck? TokenFiles { get; set; }
 
     public HealthLimits Limits { get; set; } = HealthLimits.Default;
 

@@ -31,6 +31,10 @@ internal sealed class ServerHealth(ActorSystem system, string group)
 
     private long ReserveBytes => Metrics?.Disk?.ReserveBytes ?? 0;
 
+    /// <summary>Describes why this process may have the last copy of its encryption key; null if the key file has it.</summary>
+    public async Task<string?> FindKeyProblemAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        Process.KeyFile is { } key ? await key.FindProblemAsync(timeout, cancellationToken) : null;
+
     /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
     public async Task<string?> FindProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -38,7 +42,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
         {
             HealthCheckKind.Live => await CheckLivenessAsync(),
             HealthCheckKind.Ready => await CheckStatusAsync(FindReadinessProblem),
-            HealthCheckKind.Disk => FindDiskProblem() ?? FindNextStartProblem(),
+            HealthCheckKind.Disk => FindDiskProblem() ?? await FindNextStartProblemAsync(timeout, cancellationToken),
             HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
             HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
             HealthCheckKind.Integrity => await CheckStatusAsync(static status => status.Integrity.Problem),
@@ -157,8 +161,9 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     private string? FindMissedRemoval(RaftStatus status) =>
         status.LeaderId.IsNone ? Extension?.Process.ReportOf(group)?.MissedRemoval : null;
 
-    private string? FindNextStartProblem() =>
-        Process.NextStartChecks.Select(static check => check()).FirstOrDefault(static problem => problem is not null);
+    private async Task<string?> FindNextStartProblemAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        await FindKeyProblemAsync(timeout, cancellationToken)
+        ?? (Process.TokenFiles is { } tokens ? await tokens.FindProblemAsync(timeout, cancellationToken) : null);
 
     private string? FindDiskProblem()
     {
