@@ -141,6 +141,12 @@ internal sealed class CommandSet
             invocation.ProcessTerminationTimeout = null;
         }
 
+        if (parsed.CommandResult.Command.Name == "restore")
+        {
+            // Those two seconds may be enough to replace the state. Without a timeout, the signal ends the process at once.
+            invocation.ProcessTerminationTimeout = null;
+        }
+
         var exit = await parsed.InvokeAsync(invocation);
         if (parsed.Action is HelpAction && command == _root)
         {
