@@ -1,5 +1,6 @@
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Restore;
 
 namespace Raft.Actors.StateMachine.Verifying;
 
@@ -59,7 +60,8 @@ internal sealed class StateEraser(
 
         if (state.Replacement.Status is not null)
         {
-            return "a restore is in progress";
+            return "a restore is in progress. Repeat an interrupted one, or write to the group once it has been idle for "
+                + $"{StateReplacement.ExpiryMilliseconds / 60_000} minutes, which discards it";
         }
 
         return state.Sessions.FindRetainer(index) is { } session
