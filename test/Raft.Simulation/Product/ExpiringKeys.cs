@@ -22,11 +22,15 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
     private readonly Dictionary<object, TimeSpan> _backupTimes = [];
     private HashSet<string> _watched = [];
     private TimeSpan _leaderless;
+    private TimeSpan? _leaderlessSince;
 
     private SimulatedCluster Cluster => service.Cluster;
 
     /// <summary>The time for which the group may have had a leader.</summary>
     private TimeSpan LedTime => Cluster.Now - _leaderless;
+
+    /// <summary>The part of <see cref="LedTime"/> that the measurement in progress may still count as leaderless.</summary>
+    private TimeSpan UnsettledTime => Cluster.Now - (_leaderlessSince ?? Cluster.Now);
 
     public void Start()
     {
@@ -59,6 +63,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
     {
         var start = Cluster.Now;
         var validUntil = LedTime + timeToLive;
+        var unsettled = UnsettledTime;
         if (!await service.TryCallAsync(() => _codes.SetAsync(key, 0, timeToLive)))
         {
             return;
@@ -72,6 +77,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
             var isRacing = renewals > 0 && _random.Chance(0.5) && validUntil > LedTime;
             await Cluster.DelayAsync(isRacing ? validUntil - LedTime : timeToLive * _random.Fraction() / 2);
             var sentAt = LedTime;
+            var unsettledAtSend = UnsettledTime;
             var isRenewal = renewals-- > 0;
             var exists = false;
             if (!await service.TryCallAsync(async () => exists = await (isRenewal ? RenewAsync() : ExistsAsync()))
@@ -84,7 +90,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
             {
                 Cluster.Report($"an expired key has come back; {key}");
             }
-            else if (!exists && LedTime < validUntil)
+            else if (!exists && LedTime < validUntil - unsettled)
             {
                 Cluster.Report($"a key expired early; {key} had {(validUntil - LedTime).TotalSeconds} s left");
             }
@@ -95,7 +101,11 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
             }
 
             isGone = !exists;
-            validUntil = exists && isRenewal ? sentAt + timeToLive : validUntil;
+            if (exists && isRenewal)
+            {
+                validUntil = sentAt + timeToLive;
+                unsettled = unsettledAtSend;
+            }
         }
 
         Task<bool> RenewAsync() => _codes.TryRenewAsync(key, timeToLive);
@@ -159,7 +169,9 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
         {
             var start = Cluster.Now;
             var before = FindLeaderlessState();
+            _leaderlessSince = before is null ? null : start;
             await Cluster.PauseAsync();
+            _leaderlessSince = null;
             if (before is not null && before == FindLeaderlessState())
             {
                 _leaderless += Cluster.Now - start;
