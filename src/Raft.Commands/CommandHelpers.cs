@@ -1,10 +1,18 @@
 using System.CommandLine;
+using System.CommandLine.Invocation;
 using System.Globalization;
 
 namespace Raft.Commands;
 
 /// <summary>The exception that is thrown when the command line is invalid. The message describes the problem.</summary>
 internal sealed class UsageException(string message, Exception? cause = null) : Exception(message, cause);
+
+/// <summary>The action of a command that takes no cancellation token.</summary>
+internal sealed class UncancellableAction(Func<ParseResult, Task<int>> action) : AsynchronousCommandLineAction
+{
+    public override Task<int> InvokeAsync(ParseResult parseResult, CancellationToken cancellationToken = default) =>
+        action(parseResult);
+}
 
 /// <summary>Options and helpers shared by several commands.</summary>
 internal static class CommandHelpers
@@ -45,10 +53,10 @@ internal static class CommandHelpers
         },
     };
 
-    /// <summary>Sets a command's action, which returns the exit code.</summary>
+    /// <summary>Sets a command's action, which returns the exit code, and cannot be cancelled.</summary>
     public static CliCommand WithAction(this CliCommand command, Func<ParseResult, Task<int>> action)
     {
-        command.SetAction((parsed, _) => action(parsed));
+        command.Action = new UncancellableAction(action);
         return command;
     }
 

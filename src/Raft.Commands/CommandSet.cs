@@ -12,6 +12,8 @@ namespace Raft.Commands;
 /// </summary>
 internal sealed class CommandSet
 {
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(2);
+
     private readonly IReadOnlyDictionary<string, string> _environment;
     private readonly RootCommand _root;
     private readonly ServerOptions _options;
@@ -62,6 +64,13 @@ internal sealed class CommandSet
     /// <summary>The product version without the commit hash.</summary>
     private static string Version => typeof(CommandSet).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
         ?.InformationalVersion.Split('+')[0] ?? "unknown";
+
+    /// <summary>Returns how long a command may run after a signal has cancelled it; null if no signal is intercepted.</summary>
+    /// <remarks>
+    /// A command that takes no cancellation token would use that time to go on, perhaps to replace the state. The signal
+    /// therefore ends its process at once, unless the command has its own handler, as a server does.
+    /// </remarks>
+    public static TimeSpan? GracePeriodOf(ParseResult parsed) => parsed.Action is UncancellableAction ? null : GracePeriod;
 
     /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
     public async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter error)
@@ -132,23 +141,15 @@ internal sealed class CommandSet
 
     private async Task<int> InvokeAsync(ParseResult parsed, TextWriter output, TextWriter error)
     {
-        var command = TopLevelOf(parsed.CommandResult);
-        var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, Output = output, Error = error };
-        if (_local.Contains(command) || command.Name == LockCommand.Name)
+        var invocation = new InvocationConfiguration
         {
-            // By default the parser ends the process two seconds after a signal. Servers, and the child process of the lock
-            // command, need longer to shut down.
-            invocation.ProcessTerminationTimeout = null;
-        }
-
-        if (parsed.CommandResult.Command.Name == "restore")
-        {
-            // Those two seconds may be enough to replace the state. Without a timeout, the signal ends the process at once.
-            invocation.ProcessTerminationTimeout = null;
-        }
-
+            EnableDefaultExceptionHandler = false,
+            Output = output,
+            Error = error,
+            ProcessTerminationTimeout = GracePeriodOf(parsed),
+        };
         var exit = await parsed.InvokeAsync(invocation);
-        if (parsed.Action is HelpAction && command == _root)
+        if (parsed.Action is HelpAction && parsed.CommandResult.Command == _root)
         {
             await output.WriteLineAsync($"""
                 Commands that contact a running server authenticate with RAFT_HTTP_TOKEN or the certificate

@@ -8,8 +8,6 @@ namespace Raft.Commands;
 /// <summary>The <c>lock NAME -- COMMAND</c> command: runs a command while holding a distributed lock.</summary>
 internal static class LockCommand
 {
-    public const string Name = "lock";
-
     private const int DefaultTimeToLive = 15;
 
     public static CliCommand Create(ServerOptions options)
@@ -52,7 +50,7 @@ internal static class LockCommand
         var show = options.WithRequest(
             new("show", "Show a lock's holders and waiters") { name }, parsed =>
                 (HttpMethod.Get, $"locks/{parsed.Escaped(name)}"));
-        return new CliCommand(Name, "Use and show distributed locks") { command, show };
+        return new CliCommand("lock", "Use and show distributed locks") { command, show };
     }
 
     private static async Task<int> RunWhileHeldAsync(HttpLock httpLock, string[] command, TextWriter error)
