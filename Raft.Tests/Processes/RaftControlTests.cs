@@ -17,7 +17,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task Leave_fails_when_no_quorum_returns()
+    public async Task Prepare_stop_fails_when_no_quorum_returns()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -30,6 +30,39 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(1, code);
         Assert.Contains("no quorum has returned", error);
         Assert.DoesNotContain("may be stopped", printed);
+    }
+
+    [Fact]
+    public async Task Prepare_stop_never_releases_a_server_whose_key_file_is_lost()
+    {
+        var key = new string('a', 64);
+        await File.WriteAllTextAsync(_directory["keys"], key);
+        using var group = new HostGroup(output, options => options with
+        {
+            Environment = options.Environment.Add("Raft__Backup__EncryptionKeyFile", _directory["keys"]),
+        });
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var follower = group.Hosts.First(host => host != leader);
+        string[] stop = ["member", "prepare-stop", "--url", $"{follower.Options.Http}"];
+        string[] stopForGood = [.. stop, "--for-good"];
+
+        File.Delete(_directory["keys"]);
+        foreach (var arguments in new[] { stop, stopForGood })
+        {
+            var (code, printed, error) = await HostCommands.RunAsync(arguments);
+            Assert.Equal(ExitCode.Failure, code);
+            Assert.Contains("last copy of its encryption key", error);
+            Assert.DoesNotContain("may be stopped", printed);
+        }
+
+        // Kubernetes stops a pod although its hook has failed, so the group must not count on that server any more.
+        var members = await HostCommands.RunAsync("member", "list", "--url", $"{leader.Options.Http}");
+        Assert.Contains($"\"{leader.Id}\"", members.Output);
+        Assert.DoesNotContain($"\"{follower.Id}\"", members.Output);
+
+        await File.WriteAllTextAsync(_directory["keys"], key);
+        Assert.Contains($"{follower.Id} may be stopped", (await HostCommands.RunAsync(stopForGood)).Output);
     }
 
     [Fact]

@@ -35,23 +35,39 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                 .PrepareAsync(options, parsed, parsed.GetValue(forGood), scale);
 
             // When all pods stop, the last ones would wait for a quorum that nobody wants any more.
-            var shutdown = scale?.WaitForZeroAsync(preparing.Token) ?? preparation;
+            var shutdown = scale is null ? preparation : WaitForShutdownAsync(scale, preparing.Token);
             var first = await Task.WhenAny(preparation, shutdown);
             await preparing.CancelAsync();
-            await Task.WhenAll(preparation, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (first == preparation)
+            await Task.WhenAll((Task)preparation, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var decision = await first;
+
+            // No kind of stop may destroy the last copy of a key. A removal destroys nothing, so it has not waited for this.
+            if (decision.MayStop && await FindKeyProblemAsync(server, cancellationToken) is { } keyProblem)
             {
-                return await preparation;
+                decision = new Decision(MayStop: false, keyProblem);
             }
 
-            await shutdown;
-            await parsed.Output().WriteLineAsync("this server may be stopped, because the StatefulSet wants no pods");
-            return ExitCode.Success;
+            await (decision.MayStop ? parsed.Output() : parsed.Error()).WriteLineAsync(decision.Message);
+            return decision.MayStop ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
     }
 
-    private async Task<int> PrepareAsync(ServerOptions options, ParseResult parsed, bool isForGood, StatefulSetScale? scale)
+    private static async Task<Decision> WaitForShutdownAsync(StatefulSetScale scale, CancellationToken cancellationToken)
+    {
+        await scale.WaitForZeroAsync(cancellationToken);
+        return new Decision(MayStop: true, "this server may be stopped, because the StatefulSet wants no pods");
+    }
+
+    private static async Task<string?> FindKeyProblemAsync(FailoverHttpClient server, CancellationToken cancellationToken)
+    {
+        var cluster = await server.GetJsonAsync("/cluster", cancellationToken);
+        return cluster["keyProblem"] is { } problem
+            ? $"{cluster["server"]} may have the last copy of its encryption key: {problem}"
+            : null;
+    }
+
+    private async Task<Decision> PrepareAsync(ServerOptions options, ParseResult parsed, bool isForGood, StatefulSetScale? scale)
     {
         var (id, outage) = await WaitUntilSpareAsync();
         if (isForGood || (scale is not null && await IsScaledAwayAsync(scale, id)))
@@ -63,24 +79,18 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
         }
         else if (outage is not null)
         {
-            await parsed.Error().WriteLineAsync(
+            return new Decision(
+                MayStop: false,
                 $"{outage}, so it is unknown whether the next one needs {id}; see 'raftctl status' before you stop it");
-            return ExitCode.Failure;
         }
         else if (await FindFragileGroupAsync(id) is { } fragile)
         {
-            await parsed.Error().WriteLineAsync(
+            return new Decision(
+                MayStop: false,
                 $"{fragile} is unavailable while {id} is stopped, because it has fewer than three voters; add a server first");
-            return ExitCode.Failure;
-        }
-        else if ((await server.GetJsonAsync("/cluster", cancellationToken))["keyProblem"] is { } keyProblem)
-        {
-            await parsed.Error().WriteLineAsync($"{id} may have the last copy of its encryption key: {keyProblem}");
-            return ExitCode.Failure;
         }
 
-        await output.WriteLineAsync($"{id} may be stopped");
-        return ExitCode.Success;
+        return new Decision(MayStop: true, $"{id} may be stopped");
     }
 
     /// <returns>The server's id, and the outage that ended the wait; null if the server is spare.</returns>
@@ -178,4 +188,6 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
 
         await Task.Delay(Interval, cancellationToken);
     }
+
+    private sealed record Decision(bool MayStop, string Message);
 }
