@@ -11,6 +11,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 {
     private readonly Dictionary<string, byte[]> _objects = [];
     private readonly SortedSet<string> _keys = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _intact = [];
     private readonly SeededRandom _random = SeededRandom.Stream(cluster.World.Seed, "bucket");
     private Faults _faults = new(FailureRate: 0, TimeSpan.Zero, OnlyWrites: false);
 
@@ -19,6 +20,9 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 
     /// <summary>The keys of the objects that it has ever truncated.</summary>
     public HashSet<string> Damaged { get; } = [];
+
+    /// <summary>The keys of the objects that were intact, until a late and truncated upload replaced them.</summary>
+    public HashSet<string> DamagedLater { get; } = [];
 
     public static async Task FailAsync(StepRun run)
     {
@@ -53,8 +57,17 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     public IObjectStore Connect(Func<bool> isAlive, Action<string> onPut, Action<string> onDelete) =>
         new Connection(this, isAlive) { OnPut = onPut, OnDelete = onDelete };
 
-    private void Store(string key, byte[] content)
+    private void Store(string key, byte[] content, bool isTruncated)
     {
+        if (!isTruncated)
+        {
+            _intact.Add(key);
+        }
+        else if (_intact.Remove(key))
+        {
+            DamagedLater.Add(key);
+        }
+
         _objects[key] = content;
         _keys.Add(key);
     }
@@ -62,6 +75,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     private void Remove(string key)
     {
         _objects.Remove(key);
+        _intact.Remove(key);
         _keys.Remove(key);
     }
 
@@ -117,8 +131,9 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
             using var content = new MemoryStream();
             await write(content);
             var bytes = bucket.MayTruncate(key, content.ToArray());
+            var isTruncated = bytes.Length < content.Length;
             OnPut?.Invoke(key);
-            await CallAsync(() => bucket.Store(key, bytes), isWrite: true, cancellationToken);
+            await CallAsync(() => bucket.Store(key, bytes, isTruncated), isWrite: true, cancellationToken);
         }
 
         public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
