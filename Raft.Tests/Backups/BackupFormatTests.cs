@@ -46,7 +46,7 @@ public sealed class BackupFormatTests
     [InlineData("""number":1""", """number":2""")]
     [InlineData("""bytes":""", """bytes":1""")]
     [InlineData("00000000-", "11111111-")]
-    public async Task Archive_whose_manifest_is_malformed_or_lists_missing_data_is_invalid(string pattern, string replacement)
+    public async Task Backup_whose_manifest_is_malformed_or_lists_missing_data_is_invalid(string pattern, string replacement)
     {
         var manifest = Regex.Replace(Encoding.UTF8.GetString(BackupFormat.Write(Manifest)), pattern, replacement);
         var backup = new MemoryStream(await WriteAsync(Encoding.UTF8.GetBytes(manifest)));
@@ -55,7 +55,7 @@ public sealed class BackupFormatTests
     }
 
     [Fact]
-    public async Task Archive_of_an_earlier_format_version_is_refused()
+    public async Task Backup_of_an_earlier_format_version_is_refused()
     {
         var backup = await WriteAsync();
         backup[BackupRecords.Magic.Length - 1] = 3;
@@ -66,7 +66,7 @@ public sealed class BackupFormatTests
     }
 
     [Fact]
-    public async Task Archive_format_never_changes() =>
+    public async Task Backup_format_never_changes() =>
         Assert.Equal("3E9B2F7DD712E535", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
 
     [Theory]

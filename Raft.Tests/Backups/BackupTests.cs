@@ -124,7 +124,7 @@ public sealed class BackupTests : IAsyncLifetime
     public async Task Quarantined_state_is_restored_into_a_group_of_another_name()
     {
         var target = new Blocks();
-        var backup = new MemoryStream(Archives.Of([1], "other", nameof(Blocks)));
+        var backup = new MemoryStream(SampleBackups.Of([1], "other", nameof(Blocks)));
 
         await Start(target).Backups.RestoreAsync(backup, new() { Groups = ["one"], SourceGroup = "other" });
 

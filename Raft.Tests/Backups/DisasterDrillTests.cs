@@ -22,21 +22,21 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
     private readonly ConcurrentQueue<long> _tokens = new();
     private volatile bool _isStopping;
 
-    private string Archive => _directory["monday.raftbackup"];
+    private string BackupFile => _directory["monday.raftbackup"];
 
     [Fact]
     public async Task Backup_during_a_kill_restores_every_acknowledged_write_onto_fewer_servers()
     {
         var (acknowledged, token) = await BackUpAndDestroyAsync();
-        Assert.Contains("diary: ", await RunAsync(0, "backup", "verify", Archive));
+        Assert.Contains("diary: ", await RunAsync(0, "backup", "verify", BackupFile));
 
         using var fresh = Start(3);
         await using var client = StartClient(fresh);
         var url = UrlOf(fresh.Hosts[0]);
         using var http = new HttpClient();
         await fresh.EventuallyAsync(() => http.GetStringAsync($"{url}/health/ready"), Store.WaitTimeout);
-        Assert.Contains("add --yes", await RunAsync(1, "backup", "restore", Archive, "--url", url));
-        await RunAsync(0, "backup", "restore", Archive, "--url", url, "--yes");
+        Assert.Contains("add --yes", await RunAsync(1, "backup", "restore", BackupFile, "--url", url));
+        await RunAsync(0, "backup", "restore", BackupFile, "--url", url, "--yes");
 
         var restored = new Store(client);
         Assert.All(await restored.ReadAsync(), keys =>
@@ -121,7 +121,7 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
 
         // The kill hits the server that serves the backup, once the download has begun.
         string[] acknowledged = [.. _acknowledged];
-        var backup = RunAsync(0, "backup", "create", Archive, "--url", UrlOf(group.Hosts[0]), "--url", UrlOf(group.Hosts[1]));
+        var backup = RunAsync(0, "backup", "create", BackupFile, "--url", UrlOf(group.Hosts[0]), "--url", UrlOf(group.Hosts[1]));
         while (!backup.IsCompleted && !new DirectoryInfo(_directory.Path).EnumerateFiles().Any(HasContent))
         {
             await Task.Delay(1);

@@ -34,7 +34,7 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
     {
         Start("original");
         var kept = await WriteAsync(after: 0);
-        await _runtime!.Backups.WriteAsync(_directory["archive"]);
+        await _runtime!.Backups.WriteAsync(_directory["backup"]);
         await StopAsync();
         DirectoryCopy.Create(_directory["original"], _directory["survivor"]);
         Start("original");
@@ -52,7 +52,7 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
             else
             {
                 Start(name);
-                await using var backup = File.OpenRead(_directory["archive"]);
+                await using var backup = File.OpenRead(_directory["backup"]);
                 await _runtime.Backups.RestoreAsync(backup);
             }
 

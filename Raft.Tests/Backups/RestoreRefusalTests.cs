@@ -29,7 +29,7 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
-    public async Task Dry_run_reports_an_archive_of_another_cluster()
+    public async Task Dry_run_reports_a_backup_of_another_cluster()
     {
         await using var source = Start(static _ => { });
         await using var target = Start(static _ => { });

@@ -41,7 +41,7 @@ internal sealed class FileFuzz(Action<string> report)
         }
 
         kinds.AddRange([kinds[0].InReusedFiles(), kinds[1].InReusedFiles()]);
-        var backup = await ArchiveAsync();
+        var backup = await CreateBackupAsync();
         using var directory = new TemporaryDirectory();
         for (var done = 0; done < count; done++)
         {
@@ -49,7 +49,7 @@ internal sealed class FileFuzz(Action<string> report)
             var random = new Random(current);
             var kind = random.Next(kinds.Count + 1);
             var (outcome, description) = kind == kinds.Count
-                ? await ArchiveAsync(random, backup)
+                ? await DamageBackupAsync(random, backup)
                 : Run(random, kinds[kind], directory.Path);
             _outcomes[outcome] = _outcomes.GetValueOrDefault(outcome) + 1;
             if (outcome.StartsWith("WRONG", StringComparison.Ordinal))
@@ -175,22 +175,22 @@ internal sealed class FileFuzz(Action<string> report)
             : "intact";
     }
 
-    private static async Task<byte[]> ArchiveAsync()
+    private static async Task<byte[]> CreateBackupAsync()
     {
         var content = new byte[20_000];
         new Random(1).NextBytes(content);
-        var bytes = Archives.Of(content);
+        var bytes = SampleBackups.Of(content);
         await BackupClient.VerifyAsync(new MemoryStream(bytes));
         return bytes;
     }
 
-    private static async Task<(string Outcome, string Description)> ArchiveAsync(Random random, byte[] original)
+    private static async Task<(string Outcome, string Description)> DamageBackupAsync(Random random, byte[] original)
     {
-        var files = ImmutableSortedDictionary<string, byte[]>.Empty.Add("archive", original);
+        var files = ImmutableSortedDictionary<string, byte[]>.Empty.Add("backup", original);
         var (damaged, _, description) = FileDamage.Apply(random, files);
         try
         {
-            var bytes = damaged.GetValueOrDefault("archive", []);
+            var bytes = damaged.GetValueOrDefault("backup", []);
             await BackupClient.VerifyAsync(new MemoryStream(bytes));
             return (
                 bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged backup was accepted",

@@ -230,7 +230,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             subjects.Add(host with { IsTarget = IsSnapshot });
         }
 
-        await File.WriteAllBytesAsync(export["exported.raftbackup"], Archives.Of([.. Enumerable.Repeat((byte)7, 20_000)]));
+        await File.WriteAllBytesAsync(export["exported.raftbackup"], SampleBackups.Of([.. Enumerable.Repeat((byte)7, 20_000)]));
         subjects.Add(await ExactAsync("export", export.Path, static async directory =>
         {
             var bytes = await File.ReadAllBytesAsync(Path.Combine(directory, "exported.raftbackup"));

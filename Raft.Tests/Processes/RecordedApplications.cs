@@ -20,7 +20,7 @@ internal static class RecordedApplications
 {
     private const string Collections = "collections.tar.gz";
     private const string Entities = "entities.tar.gz";
-    private const string BackupArchive = "backup.raftbackup";
+    private const string BackupFile = "backup.raftbackup";
 
     // The recorded journals contain this address, so it must not change.
     private const string Address = "127.31.89.9:4053";
@@ -42,7 +42,7 @@ internal static class RecordedApplications
                 change => change.Require(1, kept).Remove(2, removed).Set(-3, new Price("cake", 3), ifVersion: 0)));
             Assert.False(await prices.TryCommitAsync(change => change.Remove(1).Require(2, removed)));
         });
-        await DataArchive.PackAsync(collections.Path, Path.Combine(folder, Collections));
+        await DataTarball.PackAsync(collections.Path, Path.Combine(folder, Collections));
 
         await using (var server = StartEntities(entities))
         {
@@ -52,16 +52,16 @@ internal static class RecordedApplications
             await ann.SaveAsync(LargeSnapshot);
             await ann.DeleteAsync(1);
             await ann.WriteAsync(new Named("named"), new Tagged("last", ["red"]));
-            await server.Runtime.Backups.WriteAsync(entities[BackupArchive]);
+            await server.Runtime.Backups.WriteAsync(entities[BackupFile]);
         }
 
-        await DataArchive.PackAsync(entities.Path, Path.Combine(folder, Entities));
+        await DataTarball.PackAsync(entities.Path, Path.Combine(folder, Entities));
     }
 
     public static async Task ReadAsync(string folder)
     {
         using TemporaryDirectory collections = new(), entities = new(), journal = new();
-        await DataArchive.UnpackAsync(Path.Combine(folder, Collections), collections.Path);
+        await DataTarball.UnpackAsync(Path.Combine(folder, Collections), collections.Path);
         await WithCollectionsAsync(collections, async (services, client) =>
         {
             Assert.Equal(
@@ -75,8 +75,8 @@ internal static class RecordedApplications
 
         // A server that still has its on-disk state replays none of the recorded commands, so also test a second copy of the
         // data without that state.
-        await DataArchive.UnpackAsync(Path.Combine(folder, Entities), entities.Path);
-        await DataArchive.UnpackAsync(Path.Combine(folder, Entities), journal.Path);
+        await DataTarball.UnpackAsync(Path.Combine(folder, Entities), entities.Path);
+        await DataTarball.UnpackAsync(Path.Combine(folder, Entities), journal.Path);
         Directory.Delete(StateOf(journal), recursive: true);
         foreach (var directory in new[] { entities, journal })
         {
@@ -85,7 +85,7 @@ internal static class RecordedApplications
         }
 
         await using var fresh = new SingleEntityServer();
-        await fresh.System.RestoreAsync(entities[BackupArchive]);
+        await fresh.System.RestoreAsync(entities[BackupFile]);
         await AssertRecordedEntitiesAsync(fresh.System);
     }
 

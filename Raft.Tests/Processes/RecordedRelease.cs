@@ -55,7 +55,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
             Assert.Equal(0, await host.TerminateAsync());
         }
 
-        await DataArchive.PackAsync(group.Path(string.Empty), Servers);
+        await DataTarball.PackAsync(group.Path(string.Empty), Servers);
     }
 
     /// <summary>Verifies that the current build reads the whole recording.</summary>
@@ -70,7 +70,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         await RecordedApplications.ReadAsync(folder);
         var (inSnapshot, inLog) = JsonSerializer.Deserialize<Written>(await File.ReadAllTextAsync(Facts))!;
         using var group = Group();
-        await DataArchive.UnpackAsync(Servers, group.Path(string.Empty));
+        await DataTarball.UnpackAsync(Servers, group.Path(string.Empty));
 
         // First start one server of each storage kind alone, because a leader would catch up a server that cannot read its
         // snapshot, and hide the failure.

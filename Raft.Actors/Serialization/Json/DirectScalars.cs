@@ -18,7 +18,7 @@ internal class DirectScalar<T>(JsonTypeInfo<T> info) : DirectCodec<T>
     {
         // Only the serializer knows what null or a quoted number means.
         if (reader.Rest is [var first, ..] && (_isQuoted ? first == '"' : (char)first is '-' or (>= '0' and <= '9'))
-            && TryConvert(reader.Rest, out var value, out var length) && IsPlain(value))
+            && TryConvert(reader.Rest, out var value, out var length) && CanEncodeDirectly(value))
         {
             reader.Skip(length);
             return value;
@@ -30,7 +30,7 @@ internal class DirectScalar<T>(JsonTypeInfo<T> info) : DirectCodec<T>
 
     public override void Write(ref DirectWriter writer, T value)
     {
-        if (IsPlain(value))
+        if (CanEncodeDirectly(value))
         {
             writer.Append(JsonSerializer.SerializeToUtf8Bytes(value, info));
         }
@@ -40,7 +40,7 @@ internal class DirectScalar<T>(JsonTypeInfo<T> info) : DirectCodec<T>
         }
     }
 
-    protected virtual bool IsPlain(T value) => value switch
+    protected virtual bool CanEncodeDirectly(T value) => value switch
     {
         null => false,
         string text => JsonContract.IsWellFormed(text),
@@ -73,7 +73,7 @@ internal class DirectScalar<T>(JsonTypeInfo<T> info) : DirectCodec<T>
 internal sealed class DirectEnum<T>(JsonTypeInfo<T> info) : DirectScalar<T>(info)
     where T : struct, Enum
 {
-    protected override bool IsPlain(T value) => Enum.IsDefined(value);
+    protected override bool CanEncodeDirectly(T value) => Enum.IsDefined(value);
 }
 
 internal sealed class DirectBoolean : DirectCodec<bool>

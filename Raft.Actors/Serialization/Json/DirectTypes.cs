@@ -36,7 +36,7 @@ internal static class DirectTypes
         {
             JsonTypeInfoKind.None => CreateScalar(info),
             JsonTypeInfoKind.Enumerable => CreateSequence(info, depth),
-            JsonTypeInfoKind.Object when IsPlainObject(type) => CreateObject(info, depth),
+            JsonTypeInfoKind.Object when SupportsDirectCodec(type) => CreateObject(info, depth),
             _ => null,
         };
     }
@@ -108,7 +108,7 @@ internal static class DirectTypes
         return new DirectProperty(member, [.. isFirst ? "{\""u8 : ",\""u8, .. name, .. "\":"u8], codec, parameter);
     }
 
-    private static bool IsPlainObject(Type type) =>
+    private static bool SupportsDirectCodec(Type type) =>
         type is { IsAbstract: false, IsExplicitLayout: false } && (type.IsValueType || type.BaseType == typeof(object))
         && ValueModel.Of(type) is { IsFramework: false, IsScalar: false }
         && !HasJsonOptions(type) && !type.IsDefined(typeof(InlineArrayAttribute))

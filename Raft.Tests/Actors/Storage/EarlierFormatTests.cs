@@ -18,8 +18,8 @@ public sealed class EarlierFormatTests
     public async Task Directory_of_a_development_version_is_refused_and_left_unchanged(string server, string group)
     {
         using var directory = new TemporaryDirectory();
-        var archive = Path.Combine(RepositoryFiles.Root, "Raft.Tests", "Data", "servers-0.1.0.tar.gz");
-        await DataArchive.UnpackAsync(archive, directory.Path);
+        var tarball = Path.Combine(RepositoryFiles.Root, "Raft.Tests", "Data", "servers-0.1.0.tar.gz");
+        await DataTarball.UnpackAsync(tarball, directory.Path);
         var settings = new RaftStorageSettings { Directory = directory[server, "data"] };
         var before = StateFiles.Read(directory.Path);
 

@@ -105,7 +105,7 @@ public sealed class StorageFaultTests
     }
 
     [Fact]
-    public void Archive_in_a_new_quarantine_survives_a_power_loss()
+    public void Backup_in_a_new_quarantine_survives_a_power_loss()
     {
         var files = new ReplicaFiles(FileSystem, Root);
         var written = files.QuarantineSnapshot(1, 1, [new byte[3]]).Sum();

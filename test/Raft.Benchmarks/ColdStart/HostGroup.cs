@@ -7,7 +7,7 @@ namespace Raft.Benchmarks.ColdStart;
 /// <summary>How the servers of a <see cref="HostGroup"/> reach each other.</summary>
 internal enum Links
 {
-    Plain,
+    Unencrypted,
     Tls,
 
     /// <summary>TLS, with a proxy in front of each server.</summary>
@@ -26,7 +26,7 @@ internal sealed class HostGroup : ProcessGroup
     /// <param name="directory">The directory for their files.</param>
     /// <param name="command">The executable and its arguments, which the settings file follows.</param>
     /// <param name="links">How the servers reach each other.</param>
-    public HostGroup(string directory, string[] command, Links links = Links.Plain)
+    public HostGroup(string directory, string[] command, Links links = Links.Unencrypted)
         : base(directory, Servers)
     {
         _command = command;
@@ -54,9 +54,9 @@ internal sealed class HostGroup : ProcessGroup
     protected override string[] CommandOf(int index)
     {
         var file = Path.Combine(Directory.CreateDirectory(DirectoryOf(index)).FullName, "node.conf");
-        var scheme = _links == Links.Plain ? "akka.tcp" : "akka.ssl.tcp";
+        var scheme = _links == Links.Unencrypted ? "akka.tcp" : "akka.ssl.tcp";
         var servers = Ports.Select((port, i) => $$"""{ id = n{{i + 1}}, address = "{{scheme}}://raft@127.0.0.1:{{port}}" }""");
-        var tls = _links == Links.Plain ? "" : ServerCertificates.Create(Path.Combine(Root, "tls"), "kv", $"n{index + 1}");
+        var tls = _links == Links.Unencrypted ? "" : ServerCertificates.Create(Path.Combine(Root, "tls"), "kv", $"n{index + 1}");
         File.WriteAllText(file, $$"""
             host.http-url = "http://127.0.0.1:{{HttpPorts[index]}}"
             raft {

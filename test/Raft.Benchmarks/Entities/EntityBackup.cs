@@ -14,7 +14,7 @@ internal sealed class EntityBackup(string directory, string executable, long byt
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
-    private readonly string _archive = Path.Combine(Directory.CreateDirectory(directory).FullName, "archive");
+    private readonly string _backup = Path.Combine(Directory.CreateDirectory(directory).FullName, "backup");
 
     // Filling takes longer than a turn, so the servers are kept. They are idle between turns.
     private EntityProcesses? _filled;
@@ -24,7 +24,7 @@ internal sealed class EntityBackup(string directory, string executable, long byt
         _filled ??= await FillAsync();
         var leader = await _filled.LeaderAsync();
         var follower = _filled[(_filled.IndexOf(leader) + 1) % _filled.Count];
-        File.Delete(_archive);
+        File.Delete(_backup);
         var backup = MeasureAsync("backup", _filled, follower);
         var writes = WorkloadResult.Decode(await leader.AskAsync("write 1000000 2", WaitTimeout));
         var backupFigures = await backup;
@@ -62,7 +62,7 @@ internal sealed class EntityBackup(string directory, string executable, long byt
     {
         group.Running.ToList().ForEach(static one => one.ResetPeakWorkingSet());
         var clock = Stopwatch.StartNew();
-        await node.AskAsync($"{command} {_archive}", WaitTimeout);
+        await node.AskAsync($"{command} {_backup}", WaitTimeout);
         return
         [
             ($"{command}, ms", clock.Elapsed.TotalMilliseconds),

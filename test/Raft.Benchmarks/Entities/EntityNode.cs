@@ -81,8 +81,8 @@ internal sealed class EntityNode(ActorSystem system)
 
     private async Task<string> RestoreAsync(string path)
     {
-        await using var archive = File.OpenRead(path);
-        return $"{(await RaftRuntime.Of(system).Backups.RestoreAsync(archive)).Id}";
+        await using var backup = File.OpenRead(path);
+        return $"{(await RaftRuntime.Of(system).Backups.RestoreAsync(backup)).Id}";
     }
 
     private async Task<string> RoleAsync() =>

@@ -20,7 +20,7 @@ internal sealed class StateTransfers(string directory, string executable, long b
         await hosts.StartAsync();
         var leader = await hosts.FindLeaderAsync();
         var follower = hosts.Next(leader);
-        var archive = Path.Combine(hosts.Group.DirectoryOf(leader), "archive");
+        var backup = Path.Combine(hosts.Group.DirectoryOf(leader), "backup");
         var url = hosts.UrlOf(leader, "");
         await FillAsync(hosts, leader);
 
@@ -32,10 +32,10 @@ internal sealed class StateTransfers(string directory, string executable, long b
 
         return
         [
-            .. await MeasureAsync("backup", () => RunCommandAsync("backup", "create", archive, "--url", url)),
+            .. await MeasureAsync("backup", () => RunCommandAsync("backup", "create", backup, "--url", url)),
             .. await MeasureAsync("check", () => RunCommandAsync("replica", "verify", "--url", url)),
             .. await MeasureAsync("empty server", () => hosts.RestartAsync(follower), prepare: WipeFollower),
-            .. await MeasureAsync("restore", () => RunCommandAsync("backup", "restore", archive, "--yes", "--url", url)),
+            .. await MeasureAsync("restore", () => RunCommandAsync("backup", "restore", backup, "--yes", "--url", url)),
         ];
 
         void WipeFollower()

@@ -34,10 +34,10 @@ internal static class QuotaCommand
         await group.SnapshotAsync(group.Leader);
         Report("the leader took a snapshot");
 
-        var archive = Path.Combine(group.DirectoryOf(group.Leader), "archive");
-        ProcessGroup.RunHostCommand("backup", "create", archive, "--url", group.UrlOf(group.Leader));
-        ProcessGroup.RunHostCommand("backup", "verify", archive);
-        Report($"a verified backup has {new FileInfo(archive).Length >> 20} MiB");
+        var backup = Path.Combine(group.DirectoryOf(group.Leader), "backup");
+        ProcessGroup.RunHostCommand("backup", "create", backup, "--url", group.UrlOf(group.Leader));
+        ProcessGroup.RunHostCommand("backup", "verify", backup);
+        Report($"a verified backup has {new FileInfo(backup).Length >> 20} MiB");
 
         var catchUp = await group.RestartFollowerAsync();
         Report($"the follower that had missed the deletions was ready after {catchUp.TotalSeconds:0.0} s");

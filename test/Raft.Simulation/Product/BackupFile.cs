@@ -72,7 +72,7 @@ internal sealed class BackupFile(byte[] bytes, IReadOnlyList<Service> services)
         foreach (var key in service.Keys)
         {
             Lists[key] = service.Read(key, blocks, this);
-            key.Observe(Lists[key], part.IsStale ? TimeSpan.Zero : start, "an archive");
+            key.Observe(Lists[key], part.IsStale ? TimeSpan.Zero : start, "a backup");
         }
     }
 }

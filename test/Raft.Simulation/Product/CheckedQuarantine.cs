@@ -14,7 +14,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
     private static readonly string Directory = Path.GetFullPath("/simulated/replica");
 
     private readonly SimulatedFileSystem _fileSystem = new(SeededRandom.Stream(0, "quarantine"));
-    private readonly SortedDictionary<string, byte[]> _archives = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, byte[]> _backups = new(StringComparer.Ordinal);
     private readonly ReplicaFiles _files;
     private readonly Replica _replica;
     private bool _isRepairUnfinished;
@@ -80,7 +80,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
     public void DeleteQuarantine()
     {
         Require(_replica.Node?.Integrity.LastCheck?.Outcome != CheckOutcome.NoMajority, "a disputed state was erased");
-        _archives.Clear();
+        _backups.Clear();
         _files.DeleteQuarantine();
     }
 
@@ -94,9 +94,9 @@ internal sealed class CheckedQuarantine : IReplicaFiles
     private void Inspect(string path, LedgerState? setAside)
     {
         var bytes = ReadOrEmpty(path);
-        var isNew = _archives.TryAdd(path, bytes);
+        var isNew = _backups.TryAdd(path, bytes);
         _replica.Cluster.Coverage.Add(isNew ? "archive quarantined" : "quarantine replayed");
-        foreach (var (kept, original) in _archives.TakeLast(ReplicaFiles.MaxBackups))
+        foreach (var (kept, original) in _backups.TakeLast(ReplicaFiles.MaxBackups))
         {
             Require(original.Length > 0 && ReadOrEmpty(kept).SequenceEqual(original), "a quarantined state was lost or replaced");
         }
@@ -108,9 +108,9 @@ internal sealed class CheckedQuarantine : IReplicaFiles
         }
     }
 
-    private async Task CompareAsync(byte[] archive, LedgerState? setAside)
+    private async Task CompareAsync(byte[] backup, LedgerState? setAside)
     {
-        using var stream = new MemoryStream(archive);
+        using var stream = new MemoryStream(backup);
         var manifest = await BackupClient.VerifyAsync(stream);
         stream.Position = 0;
         var blocks = await new BackupReader(stream).BlocksOfAsync(manifest.Groups[0].Part, default)

@@ -9,14 +9,14 @@ internal sealed class Rewind(TimeSpan start, Dictionary<KeyHistory, long[]> kept
 
     public Dictionary<KeyHistory, long[]> Kept => kept;
 
-    /// <summary>The archive's lists, once a restore has succeeded. Of the earlier writes, exactly these remain.</summary>
+    /// <summary>The backup's lists, once a restore has succeeded. Of the earlier writes, exactly these remain.</summary>
     public Dictionary<KeyHistory, long[]>? Restored { get; set; }
 
     public bool Overlaps(TimeSpan from, TimeSpan to) => Start <= to && End >= from;
 }
 
 /// <summary>
-/// The model of one key. Every workload appends unique numbers to a list, so each result, replica and archive shows the key's
+/// The model of one key. Every workload appends unique numbers to a list, so each result, replica and backup shows the key's
 /// whole history (as in Jepsen's Elle), and must continue everything that was seen before it was requested.
 /// </summary>
 internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnlyList<Rewind> rewinds)

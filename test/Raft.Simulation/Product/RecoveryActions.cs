@@ -67,7 +67,7 @@ internal static class RecoveryActions
 
         if (await TryRestoreAsync(service, backup, options) is var outcome && outcome != RaftOutcome.NotDone)
         {
-            cluster.Report($"a wrong archive was not refused; {outcome} for {service.Name} from {options.SourceGroup}");
+            cluster.Report($"a wrong backup was not refused; {outcome} for {service.Name} from {options.SourceGroup}");
         }
     }
 
@@ -241,7 +241,7 @@ internal static class RecoveryActions
             service.Cluster.Trace("restore", failed.Message);
             if (backup.Services.Contains(service) && failed.Message.Contains("snapshot's checksum", StringComparison.Ordinal))
             {
-                service.Cluster.Report($"an intact archive arrived damaged; {failed.Message}");
+                service.Cluster.Report($"an intact backup arrived damaged; {failed.Message}");
             }
 
             return failed.Outcome;

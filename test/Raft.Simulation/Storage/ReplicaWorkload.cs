@@ -20,7 +20,7 @@ internal sealed class ReplicaWorkload
     private readonly StorageServer _server;
     private readonly SimulatedFileSystem _fileSystem;
     private readonly ReplicaFiles _files;
-    private readonly List<(string Path, byte[] Bytes, bool IsAcknowledged)> _archives = [];
+    private readonly List<(string Path, byte[] Bytes, bool IsAcknowledged)> _backups = [];
 
     // The last acknowledged value, and those whose writes have failed since.
     private List<ReplicaMarks> _possibleMarks = [ReplicaMarks.None];
@@ -62,7 +62,7 @@ internal sealed class ReplicaWorkload
         }
         else if (_marks.Outvoted is null)
         {
-            _server.Random.Pick<Action>(Outvote, Outvote, WriteArchive, Erase)();
+            _server.Random.Pick<Action>(Outvote, Outvote, WriteBackup, Erase)();
         }
         else if (_server.Random.Chance(0.3))
         {
@@ -113,21 +113,21 @@ internal sealed class ReplicaWorkload
         _quarantined = _outvoted;
     }
 
-    private void WriteArchive()
+    private void WriteBackup()
     {
-        var archive = _server.DrawBytes(1500);
+        var backup = _server.DrawBytes(1500);
         var path = Path.Combine(Directory, ReplicaFiles.Quarantine, ReplicaFiles.BackupName(1, ++_checks));
-        _archives.Add((path, archive, false));
-        var blocks = archive.Chunk(700).Select(static block => new ReadOnlyMemory<byte>(block));
-        Require(_files.QuarantineSnapshot(1, _checks, blocks).Sum() == archive.Length, "the archive was not written completely");
+        _backups.Add((path, backup, false));
+        var blocks = backup.Chunk(700).Select(static block => new ReadOnlyMemory<byte>(block));
+        Require(_files.QuarantineSnapshot(1, _checks, blocks).Sum() == backup.Length, "the backup was not written completely");
         _server.Count("archive quarantined");
-        _archives[^1] = (path, archive, true);
+        _backups[^1] = (path, backup, true);
     }
 
     private void Erase()
     {
         _quarantined = null;
-        _archives.Clear();
+        _backups.Clear();
         _files.DeleteQuarantine();
         Require(_files.MeasureQuarantine() == 0, "the quarantine is not empty after its deletion");
     }
@@ -158,11 +158,11 @@ internal sealed class ReplicaWorkload
             _outvoted is null || _outvoted == quarantined || _outvoted == Fingerprint(State),
             "the outvoted state was destroyed before its repair ended");
         Require(_quarantined is null || _quarantined == quarantined, "the quarantine lacks the state that it acknowledged");
-        foreach (var (path, bytes, isAcknowledged) in _archives.TakeLast(ReplicaFiles.MaxBackups))
+        foreach (var (path, bytes, isAcknowledged) in _backups.TakeLast(ReplicaFiles.MaxBackups))
         {
             var exists = _fileSystem.FileExists(path);
-            Require(exists || !isAcknowledged, "the quarantine lacks the archive that it acknowledged");
-            Require(!exists || _fileSystem.ReadAllBytes(path).SequenceEqual(bytes), "the quarantined archive is incomplete");
+            Require(exists || !isAcknowledged, "the quarantine lacks the backup that it acknowledged");
+            Require(!exists || _fileSystem.ReadAllBytes(path).SequenceEqual(bytes), "the quarantined backup is incomplete");
         }
     }
 

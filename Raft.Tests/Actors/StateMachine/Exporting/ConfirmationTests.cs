@@ -149,7 +149,7 @@ public sealed class ConfirmationTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Dry_run_does_not_cancel_a_concurrent_restore_of_the_same_archive() => Run("locks", async (cluster, service) =>
+    public void Dry_run_does_not_cancel_a_concurrent_restore_of_the_same_backup() => Run("locks", async (cluster, service) =>
     {
         var backup = await BackupFile.WriteAsync(cluster, [service]);
         var client = new BackupClient([service.Backup]);

@@ -22,7 +22,7 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
     }
 
     [Fact]
-    public async Task Outvoted_follower_is_repaired_and_its_old_state_is_kept_as_an_archive()
+    public async Task Outvoted_follower_is_repaired_and_its_old_state_is_kept_as_a_backup()
     {
         var (_, follower, _) = await StartThree();
 

@@ -3,8 +3,8 @@ using System.IO.Compression;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Packs the data directory of stopped servers into a single archive, and unpacks it.</summary>
-internal static class DataArchive
+/// <summary>Packs the data directory of stopped servers into a single tar file, and unpacks it.</summary>
+internal static class DataTarball
 {
     public static async Task PackAsync(string directory, string file)
     {
