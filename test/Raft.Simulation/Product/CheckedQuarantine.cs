@@ -95,7 +95,7 @@ internal sealed class CheckedQuarantine : IReplicaFiles
     {
         var bytes = ReadOrEmpty(path);
         var isNew = _backups.TryAdd(path, bytes);
-        _replica.Cluster.Coverage.Add(isNew ? "archive quarantined" : "quarantine replayed");
+        _replica.Cluster.Coverage.Add(isNew ? "backup quarantined" : "quarantine replayed");
         foreach (var (kept, original) in _backups.TakeLast(ReplicaFiles.MaxBackups))
         {
             Require(original.Length > 0 && ReadOrEmpty(kept).SequenceEqual(original), "a quarantined state was lost or replaced");

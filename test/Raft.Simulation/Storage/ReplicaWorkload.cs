@@ -120,7 +120,7 @@ internal sealed class ReplicaWorkload
         _backups.Add((path, backup, false));
         var blocks = backup.Chunk(700).Select(static block => new ReadOnlyMemory<byte>(block));
         Require(_files.QuarantineSnapshot(1, _checks, blocks).Sum() == backup.Length, "the backup was not written completely");
-        _server.Count("archive quarantined");
+        _server.Count("backup quarantined");
         _backups[^1] = (path, backup, true);
     }
 
