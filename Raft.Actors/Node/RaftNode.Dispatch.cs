@@ -80,8 +80,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Handles a message for which the current role has no rule. Each type has one owner, so the order of the cases means
-    /// nothing. The most frequent ones come first.
+    /// Handles a message for which the current role has no rule. In each role a type has one owner, so the order of the cases
+    /// means nothing. The most frequent ones come first.
     /// </summary>
     private void HandleInAnyRole(object message)
     {

@@ -57,14 +57,22 @@ internal sealed class ReceivedState(
         }
     }
 
-    /// <inheritdoc cref="ReplicaIntegrity.MarkAsCopy"/>
-    public void MarkAsCopy() => integrity.MarkAsCopy();
-
-    /// <summary>Tells a state on disk to reach a checkpoint. It responds with <see cref="CheckpointReached"/>.</summary>
-    public void BeginFetch(StoredSnapshot checkpoint, ServerId leader, IActorRef sender)
+    /// <summary>
+    /// Prepares the installation of a fully stored snapshot. If that is a checkpoint, the state on disk is told to reach it, and
+    /// responds with <see cref="CheckpointReached"/>.
+    /// </summary>
+    /// <returns>Whether the snapshot has the whole state, and so can be installed at once.</returns>
+    public bool PrepareInstall(StoredSnapshot snapshot, ServerId leader, IActorRef sender)
     {
-        _fetchNumber = checkpoint.Number;
-        output.TellStateMachine(new ReachCheckpoint(checkpoint, state.HeaderTo(leader), sender));
+        integrity.MarkAsCopy();
+        if (!Checkpoint.Is(snapshot.Content))
+        {
+            return true;
+        }
+
+        _fetchNumber = snapshot.Number;
+        output.TellStateMachine(new ReachCheckpoint(snapshot, state.HeaderTo(leader), sender));
+        return false;
     }
 
     public bool IsFetching(long snapshotNumber) => snapshotNumber == _fetchNumber;

@@ -192,15 +192,11 @@ internal sealed class SnapshotInstaller(
         }
     }
 
-    /// <summary>Installs a fully stored snapshot, unless it is a checkpoint, whose state must be fetched first.</summary>
+    /// <summary>Installs a fully stored snapshot, unless its state is still on its way.</summary>
     public void OnStored(StoredSnapshot snapshot)
     {
-        receivedState.MarkAsCopy();
-        if (Checkpoint.Is(snapshot.Content))
-        {
-            receivedState.BeginFetch(snapshot, _latest.Chunk.Header.From, _latest.Sender);
-        }
-        else
+        var isComplete = receivedState.PrepareInstall(snapshot, _latest.Chunk.Header.From, _latest.Sender);
+        if (isComplete)
         {
             Install(snapshot);
         }
