@@ -13,8 +13,8 @@ namespace Raft;
 /// processes, and configures a journal plugin and a snapshot store plugin for each group (dissertation 3.8).
 /// </summary>
 /// <remarks>
-/// Open the storage before creating the actor system, and release it after the system has terminated. With Akka.Hosting, use
-/// <c>builder.AddHocon(storage.Config, HoconAddMode.Prepend).AddSetup(storage.Setup)</c>.
+/// <c>AddRaft</c> and <see cref="RaftSystem"/> do this for you. Open the storage yourself only for an actor system that needs
+/// further setups: before you create the system, and release it after the system has terminated.
 /// </remarks>
 /// <example>
 /// Open the storage for an actor system:

@@ -36,8 +36,8 @@ internal sealed record ImageHead(long Index, long Term, long Timestamp, int Vers
 }
 
 /// <summary>
-/// A view of everything that later entries depend on, which is the base of a log archive. A backup has only the state machine's
-/// blocks, so the log cannot be replayed on it.
+/// A view of everything that later entries depend on, which is the base of a log archive. A manual backup has only the state
+/// machine's blocks, so the log cannot be replayed on it.
 /// </summary>
 /// <remarks>
 /// The blocks are the <see cref="ImageHead"/>, the sessions, an empty block, the upload of an unfinished restore, another empty

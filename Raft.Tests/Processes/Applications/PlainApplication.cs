@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Settings;
 using Raft.Tests.Hosting;
 
 namespace Raft.Tests.Processes.Applications;
@@ -11,11 +10,9 @@ internal static class PlainApplication
 {
     public static async Task<int> RunAsync(string file)
     {
-        var config = ConfigurationFactory.ParseString(await File.ReadAllTextAsync(file)).WithFallback(RaftRemoting.Defaults);
-        var storage = RaftStorage.Open(config);
-        var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
-        storage.ReleaseWith(system);
-        RaftExtension.Get(system).Start(RaftSettings.Create(config), static () => new BinaryCounter());
+        var config = ConfigurationFactory.ParseString(await File.ReadAllTextAsync(file));
+        var system = RaftSystem.Create("raft", config);
+        system.StartRaft(static () => new BinaryCounter());
         Console.WriteLine("runs");
         await system.WhenTerminated;
         Console.WriteLine("has ended");
