@@ -16,7 +16,7 @@ internal static class HashesCommand
     public static string RecordFile => Path.Combine(AppContext.BaseDirectory, "Traces", "hashes.txt");
 
     /// <summary>Runs the command.</summary>
-    /// <returns>0, or 1 if a seed's hash differs from its recorded hash.</returns>
+    /// <returns>0, or 1 if a seed fails, or its hash differs from its recorded hash.</returns>
     public static int Run(string[] args)
     {
         var arguments = new Arguments(args, "--check!", "--parallel");
@@ -38,8 +38,7 @@ internal static class HashesCommand
             throw new UsageException("hashes needs a first seed and a number of seeds, or --check");
         }
 
-        Print(arguments.Seed(0), arguments.Seed(1));
-        return 0;
+        return Print(arguments.Seed(0), arguments.Seed(1));
     }
 
     /// <summary>Reads the recorded hashes.</summary>
@@ -76,12 +75,22 @@ internal static class HashesCommand
             .Select(seed => $"seed {seed.Key}: {found[seed.Key]:x16}, recorded {seed.Value:x16}")];
     }
 
-    private static void Print(ulong first, ulong count)
+    private static int Print(ulong first, ulong count)
     {
         for (var i = 0UL; i < count; i++)
         {
-            Console.WriteLine($"{first + i} {Seeds.Simulation.Run(first + i).Hash:x16}");
+            // Once a failing run is recorded, its hash would match, and --check would pass.
+            var result = Seeds.Simulation.Run(first + i);
+            if (result.Violations is [var violation, ..])
+            {
+                Console.Error.WriteLine($"seed {result.Seed} fails, so fix that before you record it: {violation}");
+                return 1;
+            }
+
+            Console.WriteLine($"{result.Seed} {result.Hash:x16}");
         }
+
+        return 0;
     }
 
     private static int Check(int parallel)
