@@ -455,10 +455,10 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "Scrubs: true", "Scrubs: false") with { Needs = "entities,damage,verify" },
         ForProduct("recovery: verify waits for a server that is down", "Client/RaftClientActor.Probes.cs",
             "return mayResend && _probes", "return false && _probes") with { Needs = "ledger" },
-        ForProduct("recovery: another state machine's archive is restored", "StateMachine/Loading/RestorePreparation.cs",
+        ForProduct("recovery: another state machine's backup is restored", "StateMachine/Loading/RestorePreparation.cs",
             "name != state.StateMachineName", "name.Length < 0")
             with { Needs = "ledger,wrong restore" },
-        ForProduct("recovery: an unreadable archive is restored", "Storage/Restore/PreparedState.cs", "restore.Check();", "")
+        ForProduct("recovery: an unreadable backup is restored", "Storage/Restore/PreparedState.cs", "restore.Check();", "")
             with { Needs = "ledger,wrong restore" },
         ForProduct("recovery: a forced recovery starts no epoch", "StateMachine/Applying/EntryApplier.cs",
             "(previousTerm, entry.Term)", "(previousTerm, previousTerm)")
