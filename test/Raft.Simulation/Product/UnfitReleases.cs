@@ -1,4 +1,6 @@
 using Raft.Hosting.Health;
+using Raft.Tables.Rows;
+using Raft.Tables.Schemas;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -20,11 +22,15 @@ internal sealed class UnfitReleases(TypedService service)
 {
     // A restart, an election, the data check, and the time for which a silent member may still be the better one.
     private static readonly TimeSpan DecisionTime = TimeSpan.FromSeconds(20);
+    private static readonly byte[] HistoryKey = SchemaRows.HistoryKey(RowKeys.TablePrefix(Permits.Table));
 
     private readonly HashSet<ServerId> _servers = [];
     private Defect _defect;
     private int _deploys;
     private int? _rewindsWhenKnown;
+
+    // The deployment whose state had recorded the permits' type when the deploy began; null if none had.
+    private Deployment? _recordedIn;
 
     /// <summary>
     /// Whether all servers with the defect must know that permits exist. Otherwise they may rightly take the table for empty.
@@ -33,7 +39,12 @@ internal sealed class UnfitReleases(TypedService service)
 
     private SimulatedCluster Cluster => service.Cluster;
 
-    public Defect DefectOf(ServerId server) => _servers.Contains(server) ? _defect : Defect.None;
+    public Defect DefectOf(ServerId server)
+    {
+        // A new group takes its first leader's types. The retyped build would be the right one there, and the rollback unfit.
+        var couldBeFirst = _defect == Defect.Retyped && _recordedIn != service.Deployment;
+        return _servers.Contains(server) && !couldBeFirst ? _defect : Defect.None;
+    }
 
     /// <summary>Returns the part of a server's build name that makes each such deploy a new build.</summary>
     public string BuildOf(ServerId server) => _servers.Contains(server) ? $" with defect {_deploys}" : string.Empty;
@@ -72,11 +83,15 @@ internal sealed class UnfitReleases(TypedService service)
 
     private static bool IsReady(RaftStatus status) => HealthRules.FindReadinessProblem(status) is null;
 
+    private static bool HasRecordedPermits(Replica replica) =>
+        !replica.HasDamagedRow && TypedService.FindMachine(replica)?.Rows.Store.Seek(HistoryKey, SeekMode.At) is not null;
+
     private void Begin(SeededRandom random)
     {
         // The retyped build has a migration, which only the setting of the earlier releases holds back.
         _defect = service.Release < TypedService.MigratingRelease && random.Chance(0.5) ? Defect.Retyped : Defect.FailingIndex;
         _rewindsWhenKnown = service.Permits.IsAnyCommitted ? service.Rewinds.Count : null;
+        _recordedIn = service.Group.Replicas.Any(HasRecordedPermits) ? service.Deployment : null;
         _deploys++;
     }
 
