@@ -50,7 +50,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public long PayloadBytes => _request is Apply or Read ? _rules.Bytes : 0;
 
     /// <summary>Whether only a leader can respond successfully, so that a success identifies the leader.</summary>
-    public bool ProvesLeader => _rules.ServedBy == ServedBy.Log;
+    public bool ProvesLeader => _rules.ServedBy == ServedBy.Log || _request is VerifyLeader;
 
     /// <summary>
     /// The poll's number and group identity if the request belongs to a watch or a paged read; otherwise null.

@@ -17,7 +17,7 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     {
         try
         {
-            await EraseAsync(group.Client).ConfigureAwait(false);
+            await EraseAsync(group).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is BackupException or RaftRequestException)
         {
@@ -29,23 +29,21 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
         }
     }
 
-    private async Task EraseAsync(RaftClient client)
+    private async Task EraseAsync(GroupBackup group)
     {
+        // The configuration may be uncommitted. If it is still the same after the barrier, it has been committed.
+        var client = group.Client;
+        var members = await GetMembersAsync(group).ConfigureAwait(false);
         var erase = new EraseDeleted((await AskAsync<Applied>(client, new ApplyBarrier()).ConfigureAwait(false)).Index);
-        var members = await GetMembersAsync(client).ConfigureAwait(false);
         await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, erase))).ConfigureAwait(false);
-        if (!members.Servers.SequenceEqual((await GetMembersAsync(client).ConfigureAwait(false)).Servers))
+        if (!members.Servers.SequenceEqual((await GetMembersAsync(group).ConfigureAwait(false)).Servers))
         {
             throw new BackupException("its members changed meanwhile");
         }
     }
 
-    private async Task<Configuration> GetMembersAsync(RaftClient client)
-    {
-        // The first request leads the client to the leader, whose configuration is current.
-        await AskAsync<LeaderVerified>(client, new VerifyLeader()).ConfigureAwait(false);
-        return (await AskAsync<ConfigurationInfo>(client, new GetConfiguration()).ConfigureAwait(false)).Configuration;
-    }
+    private Task<Configuration> GetMembersAsync(GroupBackup group) =>
+        group.GetCurrentConfigurationAsync(group.Client.Settings.Timeout, cancellationToken);
 
     private async Task PollAsync(RaftClient client, Server server, EraseDeleted erase)
     {

@@ -28,6 +28,14 @@ public sealed class KnownServersTests
     }
 
     [Fact]
+    public void Server_that_confirms_its_leadership_receives_the_next_request()
+    {
+        _servers.RecordResponse(Call(new VerifyLeader()), At("akka.tcp://raft@n3:1/user/raft-g/node"));
+
+        Assert.Equal("akka.tcp://raft@n3:1", _servers.SelectServer(Call(new GetConfiguration()), default));
+    }
+
+    [Fact]
     public void Response_from_a_local_actor_path_is_attributed_to_the_local_server()
     {
         var write = Call(new Apply(new byte[1]));

@@ -223,23 +223,14 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     /// <summary>Returns a configuration with every change that was committed before the call; empty without a leader.</summary>
     private async Task<Configuration> FindCurrentConfigurationAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        // A deposed leader may still believe that the group waits for a restore, so a majority must confirm the leader.
-        var leader = await TryRequestAsync<LeaderVerified>(new VerifyLeader(), timeout, cancellationToken).ConfigureAwait(false);
-        var startedAt = group.Time.GetTimestamp();
-        while (leader is not null && group.Time.GetElapsedTime(startedAt) < timeout)
+        try
         {
-            // Any server may respond. Only one that has this leader's log has all committed configurations.
-            var status = await TryRequestAsync<RaftStatus>(new GetStatus(), ResponseTimeout, cancellationToken)
-                .ConfigureAwait(false);
-            if (status?.LastLogTerm >= leader.Term && status.LastLogIndex >= leader.CommitIndex)
-            {
-                return status.Configuration;
-            }
-
-            await Task.Delay(PollInterval, group.Time, cancellationToken).ConfigureAwait(false);
+            return await group.Backup.GetCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
-
-        return Configuration.Empty;
+        catch (RaftRequestException)
+        {
+            return Configuration.Empty;
+        }
     }
 
     /// <summary>Refuses a timeline as the latest, unless it has an entry that the running group has just committed.</summary>
