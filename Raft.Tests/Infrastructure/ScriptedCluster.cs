@@ -14,7 +14,8 @@ internal static class ScriptedCluster
     public static readonly ServerId N3 = new("n3");
 
     /// <summary>Runs the script on three servers with one feature, once the first consistency check is over.</summary>
-    public static void Run(string feature, Func<SimulatedCluster, Service, Task> script, int seconds = 40, int spare = 0)
+    public static void Run(
+        string feature, Func<SimulatedCluster, Service, Task> script, int seconds = 40, int spare = 0, bool isArchived = false)
     {
         var snapshots = new SnapshotSettings
         {
@@ -24,7 +25,7 @@ internal static class ScriptedCluster
             TrailingEntries = 5,
         };
         var group = new ServicePlan(3 + spare) { Spare = spare, Snapshots = snapshots };
-        var plan = new ClusterPlan(3, group, new(), [feature]);
+        var plan = new ClusterPlan(3, group, new(), [feature]) { IsArchived = isArchived };
         var cluster = new SimulatedCluster(plan, seed: 1, new Trace(keepsText: false));
         var kind = new StepKind("the script", IsFault: false, run =>
         {

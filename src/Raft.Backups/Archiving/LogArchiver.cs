@@ -253,7 +253,9 @@ internal sealed class LogArchiver
             {
                 _mismatch = null;
                 _observed = new Observation(status, askedAt);
-                _isLagKnown = status.Problem is null || _isLagKnown;
+
+                // This replaces what was known. A leader that has just started counts the lag from then, and reports a problem.
+                _isLagKnown = status.Problem is null;
                 _predecessors = status.Timeline is null ? _predecessors : [];
                 _followerCheck.StartIfDue(log.Term, status, stopping);
             }

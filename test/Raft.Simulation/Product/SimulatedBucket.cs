@@ -24,6 +24,9 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     /// <summary>The keys of the objects that were intact, until a late and truncated upload replaced them.</summary>
     public HashSet<string> DamagedLater { get; } = [];
 
+    /// <summary>Whether every upload fails without arriving, as with a read-only credential. Only scripts set this.</summary>
+    public bool RefusesWrites { get; set; }
+
     public static async Task FailAsync(StepRun run)
     {
         var bucket = run.Cluster.Bucket;
@@ -128,6 +131,11 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 
         public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
         {
+            if (bucket.RefusesWrites)
+            {
+                throw new IOException("a simulated failure of the bucket");
+            }
+
             using var content = new MemoryStream();
             await write(content);
             var bytes = bucket.MayTruncate(key, content.ToArray());
