@@ -425,6 +425,14 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         var lostAt = Cluster.Now;
         service.Deploy();
         var mustWait = _mustWait;
+        var rewind = new Rewind(lostAt, service.Keys.ToDictionary(static key => key, static _ => Array.Empty<long>()));
+
+        // Without an archive, the new group serves at once. Otherwise the model first judges what the archive has kept.
+        if (!mustWait)
+        {
+            service.Rewinds.Add(rewind);
+        }
+
         await Cluster.UntilAsync(() => service.Group.Leader is not null);
         await Cluster.DelayAsync(OperatorDelay);
         var wasAmbiguous = (await ListEndsAsync()).Count(static end => end.IsOpen) > 1;
@@ -439,8 +447,11 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             key.Observe(latest!.Lists[key], claimedAt ?? TimeSpan.Zero, "the archive of a lost cluster");
         }
 
-        var rewind = new Rewind(lostAt, service.Keys.ToDictionary(static key => key, static _ => Array.Empty<long>()));
-        service.Rewinds.Add(rewind);
+        if (mustWait)
+        {
+            service.Rewinds.Add(rewind);
+        }
+
         if (latest is not null)
         {
             await RecoveryActions.RepeatRestoreAsync(service, latest, new RestoreOptions());
