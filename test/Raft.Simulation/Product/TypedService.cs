@@ -35,6 +35,9 @@ internal sealed class TypedService(SimulatedCluster cluster, string name) : Serv
     /// <summary>One stream for all servers, so no two runs of a handler do the same.</summary>
     public SeededRandom HandlerRandom { get; } = SeededRandom.Stream(cluster.World.Seed, "handlers");
 
+    /// <summary>Decides which damage aims at an index.</summary>
+    public SeededRandom DamageRandom { get; } = SeededRandom.Stream(cluster.World.Seed, "index damage");
+
     /// <summary>Makes the rows of some seeds so large that a backfill takes several steps.</summary>
     public string Padding { get; } = new('x', SeededRandom.Stream(cluster.World.Seed, "padding").Pick(0, 1000, 2500));
 

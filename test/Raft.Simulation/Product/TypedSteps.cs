@@ -51,12 +51,14 @@ internal static class TypedSteps
     /// <summary>Flips a bit in a row for a while, mostly on a leader. It prefers a digit, which leaves the JSON valid.</summary>
     public static async Task DamageRowAsync(StepRun run)
     {
-        if (PickTarget(run) is not var (_, _, leader))
+        if (PickTarget(run) is not var (service, _, leader))
         {
             return;
         }
 
-        var replica = run.Random.Chance(0.7) ? leader : run.Pick(leader.Group.Voters);
+        // A follower meets the damaged key of an index entry halfway through a transaction, after the rows of the tables.
+        var aimsAtIndex = service.Release > 0 && service.DamageRandom.Chance(0.3);
+        var replica = run.Random.Chance(0.7) && !aimsAtIndex ? leader : run.Pick(leader.Group.Voters);
         if (replica is not { IsIntact: true } || !replica.Group.CanLose(replica.Id)
             || TypedService.FindMachine(replica)?.Rows.Store is not { Bytes: > 0 } store)
         {
@@ -64,11 +66,18 @@ internal static class TypedSteps
         }
 
         // The oracle's record of earlier reads refers to the original.
-        var row = run.Pick(StoreMemory.RowsOf(store)).Copy();
+        var rows = StoreMemory.RowsOf(store);
+        var entries = rows.FindAll(one => aimsAtIndex && RowKeys.KindOf(one.KeySpan) == RowKind.Index);
+        var row = run.Pick(entries.Count > 0 ? entries : rows).Copy();
         store.Put(row);
         var bytes = FindInPlace(store, row.Bytes);
         var digit = bytes.Span.LastIndexOfAnyInRange((byte)'2', (byte)'9');
         var position = digit >= 0 && run.Random.Chance(0.7) ? digit : run.Random.Next(bytes.Length);
+        if (entries.Count > 0)
+        {
+            position = bytes.Span.IndexOf(row.KeySpan) + row.KeySpan.Length - 1;
+        }
+
         run.Begin($"{RowKeys.KindOf(row.KeySpan)} of {replica.Group.Name} on {replica.Id}");
         replica.HasDamagedRow = true;
         bytes.Span[position] ^= 1;
