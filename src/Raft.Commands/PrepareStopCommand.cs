@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json.Nodes;
 
 namespace Raft.Commands;
 
@@ -153,9 +154,10 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
     {
         var remove = new GroupRequest(HttpMethod.Delete, $"members/{id}");
 
-        // The response to a successful removal may be lost, and the server then has no leader to ask again.
-        var status = $"/groups/{group}/status";
-        while ((bool?)(await server.SendJsonAsync(HttpMethod.Get, status, cancellationToken))["isMember"] != false)
+        // The response to a successful removal may be lost, and the server then has no leader to ask again. Its own configuration
+        // proves nothing: an empty server is in none, and a leader's removal may never have reached the others.
+        var absence = new MemberAbsence(id);
+        while (!absence.IsCommittedIn(await GetGroupAsync(group)))
         {
             var response = await remove.SendAsync(server, group, cancellationToken);
             if (response["error"] is not { } error)
@@ -165,6 +167,13 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
 
             await PauseAsync($"{group}: {error}");
         }
+    }
+
+    /// <summary>Returns what the contacted server has learned about a group from all of its servers.</summary>
+    private async Task<JsonNode> GetGroupAsync(string name)
+    {
+        var cluster = await server.GetJsonAsync($"/cluster?group={name}", cancellationToken);
+        return cluster["groups"]!.AsArray().First(group => (string?)group!["name"] == name)!;
     }
 
     private async Task<bool> IsScaledAwayAsync(StatefulSetScale scale, string id)
@@ -190,4 +199,31 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
     }
 
     private sealed record Decision(bool MayStop, string Message);
+
+    /// <summary>Decides from successive views of a group whether a configuration without a server has been committed.</summary>
+    private sealed class MemberAbsence(string id)
+    {
+        // The end of the leader's log when its configuration first lacked the server. The removal is at or before it.
+        private (long Term, long Index)? _seenAt;
+
+        public bool IsCommittedIn(JsonNode group)
+        {
+            var members = group["members"]!.AsArray().ToDictionary(static member => (string)member!["id"]!);
+            if ((string?)group["leader"] is not { } leader || members.ContainsKey(id)
+                || (long?)members.GetValueOrDefault(leader)?["lastLogIndex"] is not { } lastIndex)
+            {
+                _seenAt = null;
+                return false;
+            }
+
+            var term = (long)group["term"]!;
+            if (_seenAt is not { } seen || seen.Term != term)
+            {
+                seen = (term, lastIndex);
+                _seenAt = seen;
+            }
+
+            return (long)group["commitIndex"]! >= seen.Index;
+        }
+    }
 }

@@ -1,0 +1,64 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Raft.Commands;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Commands;
+
+/// <summary>Tests <c>member prepare-stop --for-good</c> against n1, which believes that it is no member any more.</summary>
+public sealed class PrepareStopTests
+{
+    private static readonly Dictionary<string, GroupView[]> Histories = new()
+    {
+        ["its removal has reached no other server"] = [new(Leader: null, Term: null, CommitIndex: null, [new("n2", 7)])],
+        ["it still leads"] = [new("n1", Term: 2, CommitIndex: 7, [new("n2", 7)])],
+        ["it is empty, and the leader lists it"] = [new("n2", Term: 2, CommitIndex: 7, [new("n1", 0), new("n2", 7)])],
+        ["its removal is uncommitted"] = [new("n2", Term: 2, CommitIndex: 7, [new("n2", 8), new("n3", 7)])],
+        ["another term has committed the index of its removal"] =
+        [
+            new("n2", Term: 2, CommitIndex: 7, [new("n2", 8), new("n3", 7)]),
+            new("n3", Term: 3, CommitIndex: 8, [new("n2", 8), new("n3", 9)]),
+        ],
+    };
+
+    public static TheoryData<string> Situations => [.. Histories.Keys];
+
+    [Theory]
+    [MemberData(nameof(Situations))]
+    [Trait("Category", LongTest.Category)]
+    public async Task Server_is_released_only_when_a_leader_has_committed_its_removal(string situation)
+    {
+        // The leader is busy, so its log is always ahead of its commit index.
+        var views = new Queue<GroupView>(
+        [
+            .. Histories[situation],
+            new("n2", Term: 4, CommitIndex: 10, [new("n2", 12)]),
+            new("n2", Term: 4, CommitIndex: 12, [new("n2", 14)]),
+        ]);
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        await using var server = builder.Build();
+        server.Urls.Add("http://127.0.0.1:0");
+        server.MapGet("/groups", static () => new { Groups = new[] { new { Name = "kv" } } });
+        server.MapGet("/groups/kv/status", static () => new { IsMember = false });
+        server.MapDelete("/groups/kv/members/n1", static () => Results.Json(new { Error = "no leader" }, statusCode: 503));
+        server.MapGet("/cluster", (string? group) => new
+        {
+            Server = "n1",
+            NeededBy = Array.Empty<string>(),
+            Groups = group is null ? [] : new[] { views.Dequeue() },
+        });
+        await server.StartAsync();
+
+        var (code, output, _) = await HostCommands.RunAsync("member", "prepare-stop", "--for-good", "--url", server.Urls.First());
+
+        Assert.Empty(views);
+        Assert.Equal(ExitCode.Success, code);
+        Assert.Contains("n1 may be stopped", output);
+    }
+
+    private sealed record GroupView(string? Leader, long? Term, long? CommitIndex, MemberView[] Members, string Name = "kv");
+
+    private sealed record MemberView(string Id, long LastLogIndex);
+}
