@@ -51,9 +51,7 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
         var startedAt = client.Time.GetTimestamp();
         while (true)
         {
-            await client.RequestAsync<LeaderVerified>(new VerifyLeader(), timeout, cancellationToken).ConfigureAwait(false);
-            var members = (await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), timeout, cancellationToken)
-                .ConfigureAwait(false)).Configuration;
+            var members = await client.GetCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
             var responses = await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, request)))
                 .ConfigureAwait(false);
             var agreed = new List<(Server Server, T Response)>();

@@ -15,6 +15,7 @@ public sealed class ErasureRunTests(ITestOutputHelper output) : Akka.TestKit.Xun
         ["waits to be added"] = new(0, 0, Configuration.Empty),
         ["lags"] = new(Term, CommitIndex - 10, Members("n1", "n2")),
         ["was deposed"] = new(Term - 1, CommitIndex + 10, Members("n1", "n3")),
+        ["survives from a lost cluster"] = new(Term + 3, CommitIndex * 5, Members("n1")),
     };
 
     public static TheoryData<string[]> Responders =>
@@ -56,7 +57,7 @@ public sealed class ErasureRunTests(ITestOutputHelper output) : Akka.TestKit.Xun
     /// <summary>The end of a server's log, and its latest configuration.</summary>
     private sealed record View(long LastTerm, long LastIndex, Configuration Configuration);
 
-    /// <summary>Responds as a group whose servers take turns. Each verification of the leader starts with the first.</summary>
+    /// <summary>Responds as a group whose servers take turns. They start again after the erasure's steps.</summary>
     private sealed class FakeGroup(View[] views)
     {
         private int _next;
@@ -68,12 +69,12 @@ public sealed class ErasureRunTests(ITestOutputHelper output) : Akka.TestKit.Xun
             switch (message)
             {
                 case AddressedRequest { Request: EraseDeleted } erase:
+                    _next = 0;
                     Erased.Add(Address.Parse(erase.Address).Host!);
                     return new ErasureProgress(Pending: null);
                 case ClientRequest { Request: ApplyBarrier }:
                     return new Applied(CommitIndex, Term, null);
                 case ClientRequest { Request: VerifyLeader }:
-                    _next = 0;
                     return new LeaderVerified(Term, CommitIndex);
             }
 

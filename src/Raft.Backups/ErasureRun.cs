@@ -1,3 +1,4 @@
+using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Backups;
@@ -17,7 +18,7 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     {
         try
         {
-            await EraseAsync(group).ConfigureAwait(false);
+            await EraseAsync(group.Client).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is BackupException or RaftRequestException)
         {
@@ -29,21 +30,20 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
         }
     }
 
-    private async Task EraseAsync(GroupBackup group)
+    private async Task EraseAsync(RaftClient client)
     {
         // The configuration may be uncommitted. If it is still the same after the barrier, it has been committed.
-        var client = group.Client;
-        var members = await GetMembersAsync(group).ConfigureAwait(false);
+        var members = await GetMembersAsync(client).ConfigureAwait(false);
         var erase = new EraseDeleted((await AskAsync<Applied>(client, new ApplyBarrier()).ConfigureAwait(false)).Index);
         await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, erase))).ConfigureAwait(false);
-        if (!members.Servers.SequenceEqual((await GetMembersAsync(group).ConfigureAwait(false)).Servers))
+        if (!members.Servers.SequenceEqual((await GetMembersAsync(client).ConfigureAwait(false)).Servers))
         {
             throw new BackupException("its members changed meanwhile");
         }
     }
 
-    private Task<Configuration> GetMembersAsync(GroupBackup group) =>
-        group.GetCurrentConfigurationAsync(group.Client.Settings.Timeout, cancellationToken);
+    private Task<Configuration> GetMembersAsync(RaftClient client) =>
+        client.GetCurrentConfigurationAsync(client.Settings.Timeout, cancellationToken);
 
     private async Task PollAsync(RaftClient client, Server server, EraseDeleted erase)
     {

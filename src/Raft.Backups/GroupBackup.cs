@@ -4,7 +4,6 @@ namespace Raft.Backups;
 internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClient> client)
 {
     private static readonly TimeSpan OpenPollInterval = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan StatusPollInterval = TimeSpan.FromMilliseconds(100);
 
     public string Name => name;
 
@@ -31,30 +30,6 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
         return members.Configuration is { Identity.IsNone: false } configuration
             ? configuration
             : throw new RaftRequestException(new Unavailable($"group '{name}' has not been bootstrapped"));
-    }
-
-    /// <summary>Returns a configuration with every change that was committed before the call.</summary>
-    /// <exception cref="RaftRequestException">The group has no leader, or no server with its log responded in time.</exception>
-    public async Task<Configuration> GetCurrentConfigurationAsync(TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        // A deposed leader may still believe in its configuration, so a majority must confirm the leader.
-        var leader = await Client.RequestAsync<LeaderVerified>(new VerifyLeader(), timeout, cancellationToken)
-            .ConfigureAwait(false);
-        var time = Client.Time;
-        var startedAt = time.GetTimestamp();
-        while (time.GetElapsedTime(startedAt) < timeout)
-        {
-            // Any server may respond. Only one that has this leader's log has all committed configurations.
-            var status = await Client.RequestAsync<RaftStatus>(new GetStatus(), timeout, cancellationToken).ConfigureAwait(false);
-            if (status.LastLogTerm >= leader.Term && status.LastLogIndex >= leader.CommitIndex)
-            {
-                return status.Configuration;
-            }
-
-            await Task.Delay(StatusPollInterval, time, cancellationToken).ConfigureAwait(false);
-        }
-
-        throw new RaftRequestException(new Unavailable("only servers that lack the leader's log have named the members"));
     }
 
     /// <summary>Lets the group serve if it is waiting for a restore, and returns whether it was.</summary>

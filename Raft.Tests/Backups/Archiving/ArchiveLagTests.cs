@@ -2,7 +2,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Backups.Archiving;
 
-/// <summary>Tests the lag that servers report while the store refuses writes. The simulation compares it with the truth.</summary>
+/// <summary>Tests the lag that servers report while the store refuses writes. The simulation checks each report.</summary>
 public sealed class ArchiveLagTests
 {
     [Fact]

@@ -39,6 +39,27 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
+    public async Task Restore_chooses_no_timeline_while_only_an_empty_server_responds()
+    {
+        await using var cluster = new ArchivingCluster();
+        await LoseAsync(cluster, ["a"]);
+        var system = cluster.Runtime.ActorSystem;
+        var client = new RaftClient(system.ActorOf(Props.Create<EmptyServer>()));
+        var settings = new ArchiveSettings(TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), 1);
+        var backup = new GroupBackup(system, Diary, () => client);
+        var group = new ArchivedGroup(system, backup, cluster.Runtime.BackupStore!, settings);
+        var reader = new ArchivedGroupReader(group, static () => throw new InvalidOperationException("nothing is replayed"));
+        var target = new ArchiveTarget { Index = 1 };
+
+        // An export needs no cluster.
+        await reader.ListTimelineAsync(target, [], default);
+        var refusal = await Assert.ThrowsAsync<BackupException>(
+            () => reader.ListTimelineAsync(target with { IsForRestore = true }, [], default));
+
+        Assert.Contains("no leader", refusal.Message);
+    }
+
+    [Fact]
     public async Task Damage_to_any_object_changes_nothing_and_the_intact_archive_restores_every_note()
     {
         // The base and the log each exceed what a replay keeps in memory.
@@ -86,5 +107,12 @@ public sealed class ArchiveRestoreTests
 
         await cluster.RestartAsync(losesDisks: true);
         await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
+    }
+
+    private sealed class EmptyServer : UntypedActor
+    {
+        protected override void OnReceive(object message) => Sender.Tell(message is ClientRequest { Request: GetConfiguration }
+            ? new ConfigurationInfo(0, Configuration.Empty, IsCommitted: true)
+            : new NotLeader(default, null));
     }
 }

@@ -233,8 +233,8 @@ public sealed class ArchiveClient
     internal async Task<RestorePreview[]> PreviewAsync(
         ArchiveTarget target, IReadOnlyList<string> groups, CancellationToken cancellationToken)
     {
-        var (readers, waiting) =
-            await SelectAsync(target with { IsForRestore = true }, groups, cancellationToken).ConfigureAwait(false);
+        target = target with { IsForRestore = true };
+        var (readers, waiting) = await SelectAsync(target, groups, cancellationToken).ConfigureAwait(false);
         return await Task.WhenAll(readers.Select(reader =>
             reader.TranslateAsync(() => reader.PreviewAsync(target, waiting.Contains(reader), cancellationToken))))
             .ConfigureAwait(false);

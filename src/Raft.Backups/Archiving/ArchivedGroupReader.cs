@@ -1,3 +1,4 @@
+using Raft.Actors.Client;
 using Raft.Actors.Protocol.Serialization;
 using Raft.Actors.StateMachine.Replaying;
 
@@ -89,11 +90,19 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     {
         // Only the leader knows which write is the latest, so that target waits for an election as any request does.
         var needsLeader = target is { Time: null, Index: null, Timeline: null };
-        var timeout = needsLeader ? group.Client.Settings.Timeout : ResponseTimeout;
+
+        // The checks below keep a restore from choosing an abandoned timeline, but only if it knows that the group serves.
+        var choosesForRestore = target is { IsForRestore: true, Timeline: null };
+        var timeout = needsLeader || choosesForRestore ? group.Client.Settings.Timeout : ResponseTimeout;
         var configuration = await FindConfigurationAsync(cancellationToken).ConfigureAwait(false);
-        if (needsLeader && !IsServing(configuration))
+        if ((needsLeader || choosesForRestore) && !IsServing(configuration))
         {
             configuration = await FindCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (choosesForRestore && configuration.IsEmpty)
+        {
+            throw new BackupException("no leader has responded, so it is unknown which timeline is meant; see 'raftctl status'");
         }
 
         var status = IsServing(configuration) ? await FindStatusAsync(cancellationToken).ConfigureAwait(false) : null;
@@ -225,7 +234,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
     {
         try
         {
-            return await group.Backup.GetCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
+            return await group.Client.GetCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftRequestException)
         {
