@@ -38,7 +38,8 @@ internal sealed class TransactionRules(TypedService service)
     public static AnyFolder ReadFolder(ReadOnlyMemory<byte> row) =>
         JsonSerializer.Deserialize<AnyFolder>(RowValue.Decode(row).Json.Span)!;
 
-    public ITransactionObserver CreateObserver(Replica replica) => new Observer(this, service.Effects, replica, _serial);
+    public ITransactionObserver CreateObserver(Replica replica, ChangeFeed feed) =>
+        new Observer(this, service.Effects, replica, _serial, feed);
 
     public void OnAcknowledged(long write, Receipt receipt, TimeSpan start)
     {
@@ -166,6 +167,17 @@ internal sealed class TransactionRules(TypedService service)
         Require(inARow <= MaxRejectionsInARow, "a leader keeps building on a rejected transaction");
     }
 
+    /// <summary>Checks each replica's feed, because a watch reads only one of them at a time.</summary>
+    private void CheckPublished(ChangeFeed feed, TransactionRecord transaction)
+    {
+        var changes = new List<KeyChange>();
+        feed.Take(from: feed.Last, prefix: [], int.MaxValue, changes, out _, out _);
+        Require(changes.TrueForAll(IsWritten), "a change feed has a row that its transaction did not write");
+
+        bool IsWritten(KeyChange change) => transaction.Writes.Any(write => write.Key.Span.SequenceEqual(change.Key.Span)
+            && write.Value.GetValueOrDefault().Span.SequenceEqual(change.Value.GetValueOrDefault().Span));
+    }
+
     private void Require(bool holds, string violation)
     {
         if (!holds)
@@ -174,9 +186,12 @@ internal sealed class TransactionRules(TypedService service)
         }
     }
 
-    private sealed class Observer(TransactionRules rules, EffectRules effects, Replica replica, SerialExecution serial)
+    private sealed class Observer(
+        TransactionRules rules, EffectRules effects, Replica replica, SerialExecution serial, ChangeFeed feed)
         : ITransactionObserver
     {
+        private long _lastPublished;
+
         public IRowReader OnEvaluating(TypedStateMachine machine, TransactionInput input)
         {
             effects.Evaluating = replica;
@@ -191,12 +206,19 @@ internal sealed class TransactionRules(TypedService service)
             effects.OnApplying(machine.Rows, transaction);
             rules.CheckChain(replica, machine, transaction);
             rules.CheckSchedules(replica, machine, transaction);
+            _lastPublished = feed.Last;
         }
 
         public void OnApplied(TypedStateMachine machine, TransactionRecord transaction)
         {
             serial.OnApplied(machine, transaction);
             rules.OnApplied(replica, machine, transaction);
+
+            // A replay after a restart publishes nothing.
+            if (feed.Last > _lastPublished)
+            {
+                rules.CheckPublished(feed, transaction);
+            }
         }
 
         public void OnRejected(TransactionRecord transaction, IRaftReply response) => rules.OnRejected(transaction, response);

@@ -186,7 +186,7 @@ internal sealed class TypedService(SimulatedCluster cluster, string name) : Serv
             1 => new SecondRelease.Desk(this, defect),
             _ => new ThirdRelease.Desk(this, defect),
         };
-        machine.Observer = replica is null ? null : Transactions.CreateObserver(replica);
+        machine.Observer = replica is null ? null : Transactions.CreateObserver(replica, feed);
         return machine;
     }
 
