@@ -36,6 +36,44 @@ public sealed class PrepareStopTests
             new("n2", Term: 4, CommitIndex: 10, [new("n2", 12)]),
             new("n2", Term: 4, CommitIndex: 12, [new("n2", 14)]),
         ]);
+
+        var (code, output, _) = await PrepareStopAsync(views.Dequeue);
+
+        Assert.Empty(views);
+        Assert.Equal(ExitCode.Success, code);
+        Assert.Contains("n1 may be stopped", output);
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Last_voter_is_refused_without_waiting()
+    {
+        var views = new Queue<GroupView>([new("n1", Term: 2, CommitIndex: 7, [new("n1", 7), new("n2", 7, Votes: false)])]);
+
+        var (code, _, error) = await PrepareStopAsync(views.Dequeue);
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains("n1 is the last voter of kv", error);
+    }
+
+    [Fact]
+    [Trait("Category", SlowTest.Category)]
+    public async Task Server_that_finds_no_leader_gives_up()
+    {
+        var (code, _, error) = await PrepareStopAsync(static () => new GroupView(null, null, null, [new("n2", 7)]));
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains("it is unknown whether it is still a member", error);
+    }
+
+    [Theory]
+    [InlineData("--url", "http://127.0.0.1:1/groups/kv")]
+    [InlineData("--group", "kv")]
+    public Task Naming_one_group_is_refused(string option, string value) =>
+        HostCommands.AssertUsageErrorAsync("member", "prepare-stop", "--for-good", option, value);
+
+    private static async Task<(int Code, string Output, string Error)> PrepareStopAsync(Func<GroupView> nextView)
+    {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         await using var server = builder.Build();
@@ -47,18 +85,13 @@ public sealed class PrepareStopTests
         {
             Server = "n1",
             NeededBy = Array.Empty<string>(),
-            Groups = group is null ? [] : new[] { views.Dequeue() },
+            Groups = group is null ? [] : new[] { nextView() },
         });
         await server.StartAsync();
-
-        var (code, output, _) = await HostCommands.RunAsync("member", "prepare-stop", "--for-good", "--url", server.Urls.First());
-
-        Assert.Empty(views);
-        Assert.Equal(ExitCode.Success, code);
-        Assert.Contains("n1 may be stopped", output);
+        return await HostCommands.RunAsync("member", "prepare-stop", "--for-good", "--url", server.Urls.First());
     }
 
     private sealed record GroupView(string? Leader, long? Term, long? CommitIndex, MemberView[] Members, string Name = "kv");
 
-    private sealed record MemberView(string Id, long LastLogIndex);
+    private sealed record MemberView(string Id, long LastLogIndex, bool Votes = true);
 }

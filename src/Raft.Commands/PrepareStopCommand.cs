@@ -29,6 +29,13 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                 throw new UsageException("prepare-stop acts on the contacted server, so give only its own URL");
             }
 
+            if (FailoverHttpClient.GroupOf(url) is { } named)
+            {
+                throw new UsageException(
+                    $"prepare-stop covers all groups, because they stop with their process, so do not name the group '{named}'. "
+                    + "To remove a server from one group, use 'member remove'");
+            }
+
             using var server = new FailoverHttpClient([url], ServerOptions.MembershipChangeTimeout);
             using var preparing = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var scale = parsed.GetValue(statefulSet) is { } name ? StatefulSetScale.InPod(name) : null;
@@ -68,6 +75,13 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
             : null;
     }
 
+    private static List<string> ListVoters(JsonNode group) =>
+    [
+        .. group["members"]!.AsArray()
+            .Where(static member => (bool)member!["votes"]!)
+            .Select(static member => (string)member!["id"]!),
+    ];
+
     private async Task<Decision> PrepareAsync(ServerOptions options, ParseResult parsed, bool isForGood, StatefulSetScale? scale)
     {
         var (id, outage) = await WaitUntilSpareAsync();
@@ -75,7 +89,10 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
         {
             foreach (var group in await options.GroupsOfAsync(parsed, cancellationToken))
             {
-                await RemoveAsync(id, group);
+                if (await RemoveAsync(id, group) is { } failure)
+                {
+                    return new Decision(MayStop: false, failure);
+                }
             }
         }
         else if (outage is not null)
@@ -140,29 +157,56 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
     {
         foreach (var group in (await server.GetJsonAsync("/cluster", cancellationToken))["groups"]!.AsArray())
         {
-            var voters = group!["members"]!.AsArray().Where(static member => (bool)member!["votes"]!).ToList();
-            if (voters.Count < 3 && voters.Exists(voter => (string?)voter!["id"] == id))
+            var voters = ListVoters(group!);
+            if (voters.Count < 3 && voters.Contains(id))
             {
-                return (string?)group["name"];
+                return (string?)group!["name"];
             }
         }
 
         return null;
     }
 
-    private async Task RemoveAsync(string id, string group)
+    /// <returns>Why the server has not been removed, or is not known to have been; null if it has.</returns>
+    private async Task<string?> RemoveAsync(string id, string group)
     {
         var remove = new GroupRequest(HttpMethod.Delete, $"members/{id}");
 
         // The response to a successful removal may be lost, and the server then has no leader to ask again. Its own configuration
         // proves nothing: an empty server is in none, and a leader's removal may never have reached the others.
         var absence = new MemberAbsence(id);
-        while (!absence.IsCommittedIn(await GetGroupAsync(group)))
+        var outage = new Stopwatch();
+        while (true)
         {
+            var view = await GetGroupAsync(group);
+            if (absence.IsCommittedIn(view))
+            {
+                return null;
+            }
+
             var response = await remove.SendAsync(server, group, cancellationToken);
             if (response["error"] is not { } error)
             {
-                return;
+                return null;
+            }
+
+            if (ListVoters(view) is [var voter] && voter == id)
+            {
+                return $"{id} is the last voter of {group}, whose data would go with it; add a server first";
+            }
+
+            if (view["leader"] is not null)
+            {
+                outage.Reset();
+            }
+            else if (outage.Elapsed >= MaxWaitWithoutQuorum)
+            {
+                return $"{id} has found no leader of {group} for a minute, so it is unknown whether it is still a member; see "
+                    + "'raftctl member list' on a server that stays";
+            }
+            else
+            {
+                outage.Start();
             }
 
             await PauseAsync($"{group}: {error}");
