@@ -214,6 +214,36 @@ public sealed class TimerFailureTests
         Assert.All(counts, count => Assert.Equal(isCrash ? 1 : 0, count));
     }
 
+    /// <summary>If each new leader skips the run that was interrupted, the next run would crash it for ever.</summary>
+    [Theory]
+    [InlineData(MissedRuns.RunOnce)]
+    [InlineData(MissedRuns.RunAll)]
+    [InlineData(MissedRuns.Skip)]
+    public void Recurring_timer_stays_a_suspect_however_its_missed_runs_are_treated(MissedRuns missed)
+    {
+        var office = new PostOffice(3);
+        var crashes = 0;
+        var fatal = PostOffice.Command(_ =>
+        {
+            crashes++;
+            office.KillLeader();
+        });
+        office.SetPaused(EffectKinds.Timers, isPaused: true);
+        office.Do(context => context.ScheduleRecurring("a", "*/10 * * * * *", "UTC", fatal, missed));
+        var claim = new EffectChange(TimerRows.TimerKey("a"), EffectAction.Record)
+        {
+            TimerNumber = office.Rows.Timers.Find("a")!.Id.Number,
+            Record = AttemptRecord.None with { Version = 1, Unfinished = 1 },
+        };
+        office.Group.Ask(new Apply(EffectChangeFormat.WriteChanges([claim])));
+        office.Group.Advance(seconds: 90);
+
+        office.SetPaused(EffectKinds.Timers, isPaused: false);
+        office.Supervise(seconds: 30);
+
+        Assert.Equal((1, 1), (crashes, office.Rows.Timers.ParkedCount));
+    }
+
     [Fact]
     [Trait("Category", LongTest.Category)]
     public void Backoff_of_timers_that_kill_their_process_outlasts_a_transfer()

@@ -193,13 +193,15 @@ public sealed class CommandContext
     }
 
     /// <summary>Schedules the next run of a recurring timer, which its handler may then cancel or replace.</summary>
+    /// <param name="timer">The timer.</param>
+    /// <param name="record">The attempts with which that run starts.</param>
     /// <returns>The time of that run; null if there is none.</returns>
-    internal long? ScheduleSuccessor(PendingTimer timer)
+    internal long? ScheduleSuccessor(PendingTimer timer, AttemptRecord record)
     {
         var next = timer.Recurrence?.FindSuccessor(timer.ScheduledAt, _input.ReachedTime ?? timer.ScheduledAt);
         if (next is not null)
         {
-            Write(timer.ScheduleAt(next.Value) with { Id = TakeTimerId(), Record = AttemptRecord.None });
+            Write(timer.ScheduleAt(next.Value) with { Id = TakeTimerId(), Record = record });
         }
 
         return next;

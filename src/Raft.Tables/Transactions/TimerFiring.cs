@@ -62,10 +62,16 @@ internal sealed class TimerFiring : TransactionBody
 
         Machine.RunDueEpoch(Transaction, Input);
         Transaction.Delete(TimerRows.TimerKey(Timer.Name));
-        _nextRun = Context!.ScheduleSuccessor(Timer);
 
         // Only a run that has failed is timed in log time. It was begun in time, so it is not a missed one.
-        if (!Timer.IsWallClock || Timer.Recurrence?.Skips(Timer.ScheduledAt, Input.ReachedTime!.Value) != true)
+        var isSkipped = Timer.IsWallClock && Timer.Recurrence is { } recurrence
+            && recurrence.Skips(Timer.ScheduledAt, Input.ReachedTime!.Value);
+
+        // A skipped run ends its own claim, but says nothing about the handler. If earlier leaders were lost while that ran, the
+        // next run must remain a suspect, or a handler that crashes the process would never be parked.
+        var interruptions = isSkipped ? Math.Max(0, Timer.Record.Unfinished - 1) : 0;
+        _nextRun = Context!.ScheduleSuccessor(Timer, AttemptRecord.None with { Unfinished = interruptions });
+        if (!isSkipped)
         {
             RunHandler(Machine.Handlers.DecodeTimerCommand(Timer));
         }
