@@ -26,7 +26,7 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// </summary>
     internal bool IsIdempotent { get; init; }
 
-    /// <summary>What happens to a command while the group sheds load.</summary>
+    /// <summary>The treatment of a command while the group sheds load.</summary>
     internal OverloadPolicy OnOverload { get; init; }
 
     /// <summary>The poll if the request belongs to a watch; otherwise null.</summary>
@@ -42,7 +42,7 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
         new(sender, "context", response => new ClientResponse(response, context));
 }
 
-/// <summary>What a client does with a command while its group sheds load.</summary>
+/// <summary>A client's treatment of a command while its group sheds load.</summary>
 internal enum OverloadPolicy
 {
     /// <summary>The command fails with <see cref="Overloaded"/> if it cannot be served in time.</summary>

@@ -53,7 +53,7 @@ public sealed class RaftExtension : IExtension
     /// </summary>
     internal ConcurrentDictionary<string, Func<Task>> BeforeShutdown { get; } = new();
 
-    /// <summary>What the groups of this actor system share.</summary>
+    /// <summary>The resources that the groups of this actor system share.</summary>
     internal ServerProcess Process { get; }
 
     /// <summary>

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Raft.Messages;
 
-/// <summary>What the loss of all servers would cost a group (docs/operations/backup.md).</summary>
+/// <summary>The state of a group's log archive, and the writes that it lacks (docs/operations/backup.md).</summary>
 public sealed record ArchiveStatus
 {
     /// <summary>

@@ -63,7 +63,7 @@ public sealed record Overloaded([Signed] int InFlight, TimeSpan RetryAfter) : Ra
         + $"; try again in {RetryAfter.TotalMilliseconds:0} ms";
 }
 
-/// <summary>What a request that is <see cref="Overloaded"/> has run into.</summary>
+/// <summary>The limit for which a request was refused as <see cref="Overloaded"/>.</summary>
 internal enum OverloadCause : byte
 {
     /// <summary>A limit on the number or size of requests.</summary>
@@ -121,7 +121,7 @@ public sealed record CommandFailed(string ExceptionType, string Reason) : RaftFa
     /// <summary>The exception's base types and properties, as JSON; null if it has none of its own.</summary>
     [Key(4)] internal string? Details { get; init; }
 
-    /// <summary>What a session counts for retaining this failure.</summary>
+    /// <summary>The size that a session counts for retaining this failure.</summary>
     internal int Size => Reason.Length + (Details?.Length ?? 0);
 }
 

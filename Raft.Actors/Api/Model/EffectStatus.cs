@@ -1,6 +1,6 @@
 namespace Raft.Messages;
 
-/// <summary>What commands cause beyond their rows. The values are part of the log and snapshot formats.</summary>
+/// <summary>The kinds of effects: timers and outbox messages. The values are part of the log and snapshot formats.</summary>
 [Flags]
 internal enum EffectKinds : byte
 {
@@ -44,7 +44,7 @@ internal sealed record EffectStatus
     /// <summary>A timer that is parked or fails.</summary>
     public EffectSample? FailedTimer { get; init; }
 
-    /// <summary>What is paused in the replicated state.</summary>
+    /// <summary>The kinds of effects that are paused in the replicated state.</summary>
     public EffectKinds Paused { get; init; }
 
     /// <summary>Whether that pause began with the restore of another group's backup.</summary>

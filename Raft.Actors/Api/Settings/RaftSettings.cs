@@ -57,7 +57,8 @@ public sealed record RaftSettings
     public Configuration InitialConfiguration { get; init; } = Configuration.Empty;
 
     /// <summary>
-    /// What this server publishes to its group (<c>raft.metadata</c>); see <see cref="Server.Metadata"/>. The default is empty.
+    /// The metadata that this server publishes to its group (<c>raft.metadata</c>); see <see cref="Server.Metadata"/>. The
+    /// default is empty.
     /// </summary>
     public ServerMetadata Metadata { get; init; } = ServerMetadata.Empty;
 

@@ -1,8 +1,8 @@
 namespace Raft;
 
 /// <summary>
-/// What the library needs of a typed state machine beyond <see cref="IStateMachine"/>. The test kits' wrapper implements it too,
-/// whatever kind of state machine it wraps.
+/// The members that a typed state machine adds to <see cref="IStateMachine"/> for the library. The test kits' wrapper implements
+/// them too, whatever kind of state machine it wraps.
 /// </summary>
 internal interface ITypedSource
 {

@@ -3,7 +3,7 @@ using Raft.Actors.StateMachine.Replica;
 
 namespace Raft.Actors.Node.Applying;
 
-/// <summary>What the node knows about the application's state machine, which reports most of it when it is created.</summary>
+/// <summary>The properties of the application's state machine, which reports most of them when it is created.</summary>
 /// <param name="Codec">Serializes its commands and queries.</param>
 internal sealed record StateMachineProfile(PayloadCodec Codec)
 {

@@ -19,7 +19,7 @@ internal sealed record ReadAppliedEntries(long? RetainAfter) : IDeadLetterSuppre
     public IActorRef? Subscriber { get; init; }
 }
 
-/// <summary>What a server has applied of its log.</summary>
+/// <summary>The applied part of a server's log.</summary>
 /// <param name="Group">The group's identity.</param>
 /// <param name="Term">The server's term.</param>
 /// <param name="LastApplied">The index of the last applied entry.</param>

@@ -23,7 +23,7 @@ namespace Raft.Actors.Node.Follower;
 /// <item>6, keep a log that has the snapshot's last entry: <see cref="AlreadyCovers"/>, usually at the first chunk.</item>
 /// <item>8, reset the state machine: <see cref="OnInstalled"/>.</item>
 /// </list>
-/// What the paper lacks is in <see cref="ReceivedState"/>: the repair of a damaged state, and a state that is on disk.
+/// <see cref="ReceivedState"/> has our additions to the paper: the repair of a damaged state, and a state that is on disk.
 /// </remarks>
 internal sealed class SnapshotInstaller(
     NodeState state, NodeOutput output, RetainedSnapshots retained, SnapshotCoordinator snapshots, ReceivedState receivedState,

@@ -6,8 +6,8 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Output;
 
 /// <summary>
-/// What the node's components may do to the outside: messages, child actors, timers and logging. The node implements it
-/// with its actor context; tests record the calls instead.
+/// The only way in which the node's components act on the outside: messages, child actors, timers and logging. The node
+/// implements it with its actor context; tests record the calls instead.
 /// </summary>
 internal abstract class NodeOutput(NodeState state)
 {

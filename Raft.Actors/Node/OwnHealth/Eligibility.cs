@@ -1,8 +1,8 @@
 namespace Raft.Actors.Node.OwnHealth;
 
 /// <summary>
-/// What a server may do, and why not. Raft's rules read this value, and need not know the safeguards behind it. Every server
-/// votes and stores entries, whatever it says here.
+/// The duties that a server may take on, and the reasons against the others. Raft's rules read this value, and need not know the
+/// safeguards behind it. Every server votes and stores entries, whatever it says here.
 /// </summary>
 internal readonly record struct Eligibility(Impairments Impairments)
 {

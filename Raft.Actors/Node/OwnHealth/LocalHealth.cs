@@ -24,7 +24,7 @@ internal sealed class LocalHealth(
 
     public StateMachineMonitor StateMachine { get; } = new(state, machine);
 
-    /// <summary>What this server may do now.</summary>
+    /// <summary>The duties that this server may take on now.</summary>
     public Eligibility Eligibility => new(
         ServingEligibility.Impairments
         | When(state.Identity.Build is null || machine.IsOpening || adoption.IsUnfinished, Impairments.StateMachineStarting)

@@ -2,7 +2,7 @@ using Raft.Actors.Serialization.Json;
 
 namespace Raft.Actors.Serialization.Schemas;
 
-/// <summary>What a release does with the values of another.</summary>
+/// <summary>The way in which a release uses the values of another.</summary>
 internal enum SchemaUse
 {
     /// <summary>It stores them again. Whatever is accepted, the other release must accept in turn after a rollback.</summary>

@@ -23,7 +23,7 @@ internal enum SchemaKind : byte
     Converted = 5,
 }
 
-/// <summary>What a <see cref="SchemaMember"/> stands for. The values are stored.</summary>
+/// <summary>The role of a <see cref="SchemaMember"/> in its type. The values are stored.</summary>
 internal enum MemberRole : byte
 {
     /// <summary>A part that every type of this name has, such as a list's items.</summary>
@@ -49,7 +49,7 @@ internal sealed record SchemaMember(MemberRole Role, string Name, TypeSchema Typ
     /// <summary>An enum member's number, a class's name, or the position of a converter's field.</summary>
     public string Value { get; init; } = string.Empty;
 
-    /// <summary>What decides a property's value besides its type, such as its comparer.</summary>
+    /// <summary>The options that decide a property's value besides its type, such as its comparer.</summary>
     public string Format { get; init; } = string.Empty;
 
     /// <summary>Whether it is a nullable struct.</summary>

@@ -5,7 +5,7 @@ using Raft.Settings;
 
 namespace Raft.Actors.Servers.Discovery;
 
-/// <summary>What a discovery round has found that the node cannot know. Each part is null if there is no such problem.</summary>
+/// <summary>The problems that a discovery round has found, and the node cannot know. Each is null if absent.</summary>
 /// <param name="MissedRemoval">The evidence that this server was removed without being notified.</param>
 /// <param name="OtherHistory">The evidence that the group has another history.</param>
 internal sealed record DiscoveryReport(string? MissedRemoval, string? OtherHistory)

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Storage.Files;
 
-/// <summary>What a <see cref="FileProbe"/> has found. The default means that the files are in place.</summary>
+/// <summary>The result of a <see cref="FileProbe"/>. The default means that the files are in place.</summary>
 /// <param name="Loss">Describes a file that is gone.</param>
 /// <param name="Failure">Describes why it is unknown whether the files are in place.</param>
 internal sealed record FileProbeResult(string? Loss = null, string? Failure = null);

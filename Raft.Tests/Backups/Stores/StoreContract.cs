@@ -2,7 +2,7 @@ using Raft.Backups.Stores;
 
 namespace Raft.Tests.Backups.Stores;
 
-/// <summary>What every <see cref="IObjectStore"/> must do, checked with generated operations against a dictionary.</summary>
+/// <summary>The contract of every <see cref="IObjectStore"/>, checked with generated operations against a dictionary.</summary>
 internal static class StoreContract
 {
     // Some names are prefixes of others, sort around '/', or need escaping in a URL. No object has the name of a folder.

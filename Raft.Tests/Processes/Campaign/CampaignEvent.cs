@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes.Campaign;
 
-/// <summary>What a line of a campaign's history records.</summary>
+/// <summary>The kind of a line in a campaign's history.</summary>
 internal enum EventKind
 {
     Write,

@@ -48,7 +48,7 @@ public sealed class ReleaseSequenceTests(ITestOutputHelper output)
         Assert.True(failures.Count == 0, $"{failures.Count} of {sequences} sequences failed:\n{string.Join('\n', failures)}");
     }
 
-    /// <summary>What the users have written, and the tier that each has been seen with.</summary>
+    /// <summary>The values that the users have written, and the tier that each has been seen with.</summary>
     private sealed record Model(int Users, ImmutableDictionary<int, int> Visits, ImmutableDictionary<int, string> Tiers);
 
     private sealed class Sequence(Random random)

@@ -13,7 +13,7 @@ using Raft.Tables;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>What the replay of a group needs of its process.</summary>
+/// <summary>The factories and settings that a process provides for the replay of a group.</summary>
 /// <param name="CreateMachine">Creates an empty state machine, which publishes its changes to the given feed.</param>
 /// <param name="Settings">The settings of the group's servers.</param>
 /// <param name="Directory">The directory for a state on disk, which the replay creates and deletes; null in a simulation.</param>

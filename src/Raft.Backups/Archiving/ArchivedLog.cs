@@ -5,7 +5,7 @@ using Raft.Actors.Storage.Log;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>What a replay must know before it applies the first entry.</summary>
+/// <summary>The end of a replay, and its skipped entries, which it must know before it applies the first entry.</summary>
 /// <param name="Last">The last entry to apply; the base's own if there is none.</param>
 /// <param name="Skips">The skips of entries up to there.</param>
 internal sealed record ReplayPlan(Moment Last, ImmutableArray<SkippedEntry> Skips)

@@ -3,7 +3,7 @@ using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>What a base says of itself before its blocks.</summary>
+/// <summary>The metadata of a base, which precedes its blocks.</summary>
 /// <param name="Key">The key under which it was written.</param>
 /// <param name="StateMachine">The name of the state machine.</param>
 internal sealed record BaseHeader(string Key, string StateMachine)

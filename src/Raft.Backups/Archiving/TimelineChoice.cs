@@ -1,6 +1,6 @@
 namespace Raft.Backups.Archiving;
 
-/// <summary>What a leader's log says of an archived entry.</summary>
+/// <summary>The result of comparing an archived entry with the leader's log.</summary>
 internal enum EntryOrigin
 {
     /// <summary>The log has exactly that entry.</summary>

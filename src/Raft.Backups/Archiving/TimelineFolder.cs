@@ -2,7 +2,7 @@ using Raft.Backups.Stores;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>What one listing of a timeline's folder shows.</summary>
+/// <summary>The result of one listing of a timeline's folder.</summary>
 /// <param name="Bases">The bases, oldest first.</param>
 /// <param name="Hours">The folders of segments, oldest first.</param>
 /// <param name="ClosedAt">The entries at which the timeline was closed.</param>

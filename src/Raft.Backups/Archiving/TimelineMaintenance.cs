@@ -3,7 +3,7 @@ using Raft.Actors.Node.Archiving;
 
 namespace Raft.Backups.Archiving;
 
-/// <summary>What a leader knows of the timeline that it writes.</summary>
+/// <summary>A leader's view of the timeline that it writes.</summary>
 /// <param name="Base">The base from which the latest write can be restored; null if none is known.</param>
 /// <param name="From">The start of that base's period, in milliseconds since the Unix epoch.</param>
 internal sealed record TimelineCoverage(StoredBase? Base, long From)

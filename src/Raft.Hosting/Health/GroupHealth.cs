@@ -58,7 +58,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>The remedy for a lost quorum, if it depends on the other groups.</summary>
     public string? Recovery { get; init; }
 
-    /// <summary>What discovery has found of another history of the group; null if there is none.</summary>
+    /// <summary>The evidence that discovery has found of another history of the group; null if there is none.</summary>
     public string? OtherHistory { get; init; }
 
     /// <summary>Describes a quarantine of Akka.Remote that keeps the surveying process from others; null if none does.</summary>
@@ -156,7 +156,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private bool HasUnconfirmedLinks => HealthyFollowers.Any(
         from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
-    /// <summary>What is wrong and what to do about it; null if every member is healthy.</summary>
+    /// <summary>The problem and its remedy; null if every member is healthy.</summary>
     public string? Problem
     {
         get

@@ -1,6 +1,6 @@
 namespace Raft.Tables.Formats;
 
-/// <summary>What a <see cref="DataQuery"/> reads.</summary>
+/// <summary>The kind of data that a <see cref="DataQuery"/> reads.</summary>
 internal enum DataSubject
 {
     Summary,

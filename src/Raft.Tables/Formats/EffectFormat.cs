@@ -6,7 +6,7 @@ namespace Raft.Tables.Formats;
 /// <param name="Position">The number of timers that the command had scheduled before.</param>
 internal readonly record struct TimerId(long Number, int Position);
 
-/// <summary>What a watcher must know of a table: its name, and the ID of each version's schema.</summary>
+/// <summary>Describes a table to a watcher: its name, and the ID of each version's schema.</summary>
 internal sealed record TableListEntry(string Name, List<(int Version, ulong Id)> Schemas);
 
 /// <summary>The kinds of the library's own commands.</summary>

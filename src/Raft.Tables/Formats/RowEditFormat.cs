@@ -32,7 +32,7 @@ internal enum RowEditOptions : byte
     KeepUnknown = 2,
 }
 
-/// <summary>What an edit did. The command's result has one such byte for each.</summary>
+/// <summary>The outcome of an edit. The command's result has one such byte for each.</summary>
 internal enum RowEditOutcome : byte
 {
     Written,

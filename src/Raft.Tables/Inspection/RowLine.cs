@@ -44,7 +44,7 @@ internal sealed record RowLine
         json is null or { Text: "null" } ? [] : DataFormat.Minify(Encoding.UTF8.GetBytes(json.Text));
 }
 
-/// <summary>What a request's lines did. Positions count from 0.</summary>
+/// <summary>The outcome of a request's lines. Positions count from 0.</summary>
 /// <param name="Written">The number of rows that were written or deleted, or would be in a dry run.</param>
 /// <param name="Unchanged">The number of rows that already were as given.</param>
 /// <param name="Conflicts">The positions of the lines whose condition failed.</param>

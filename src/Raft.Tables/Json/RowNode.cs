@@ -46,7 +46,7 @@ internal sealed class RowNode
     /// <summary>The object from which the value was written; null if that is not known.</summary>
     public object? Instance { get; private set; }
 
-    /// <summary>What identifies the value within its parent: its name, the key of a pair, or the known data of an item.</summary>
+    /// <summary>The identity of the value within its parent: its name, the key of a pair, or the known data of an item.</summary>
     public string Identity => field ??=
         Name ?? (Shape.IsPair ? Children.First(static child => child.Name == nameof(KeyValuePair<,>.Key)) : this).Normalize();
 

@@ -10,7 +10,7 @@ using Raft.Tables.Transactions;
 
 namespace Raft.Tables.Queries;
 
-/// <summary>What a worker needs of its replica. Unlike the actor's context, any thread may use it.</summary>
+/// <summary>The services of a replica that a worker needs. Unlike the actor's context, any thread may use them.</summary>
 internal sealed record QueryServices(
     IActorRef Self, ServerId Server, IScheduler Clock, PayloadDecoder Decoder, QueryWorkers Workers);
 

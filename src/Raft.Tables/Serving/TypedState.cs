@@ -19,7 +19,7 @@ internal enum TypedTick
     SweepKeys,
 }
 
-/// <summary>What the components of a replica's typed layer share.</summary>
+/// <summary>The state that the components of a replica's typed layer share.</summary>
 internal sealed class TypedState(
     ReplicaContext replica, AppliedState state, TypedStateMachine machine, OutboxTarget outbox, RowMemory memory)
 {

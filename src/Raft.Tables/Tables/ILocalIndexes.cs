@@ -1,6 +1,6 @@
 namespace Raft.Tables.Tables;
 
-/// <summary>What this server knows about the rows and index entries that another build has written.</summary>
+/// <summary>This server's view of the rows and index entries that another build has written.</summary>
 internal interface ILocalIndexes
 {
     /// <summary>Returns whether this build has checked all rows of a table, or the root row if that is null.</summary>

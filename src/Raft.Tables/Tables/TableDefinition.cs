@@ -5,7 +5,7 @@ using Raft.Tables.Schemas;
 
 namespace Raft.Tables.Tables;
 
-/// <summary>What decides how this server stores rows, besides the declarations of its tables.</summary>
+/// <summary>The versions and options that decide how this server stores rows, besides the declarations of its tables.</summary>
 /// <param name="Version">The group's command version. The migrations up to it have begun.</param>
 /// <param name="Build">Identifies the application's code.</param>
 internal readonly record struct SchemaLevel(int Version, string Build)

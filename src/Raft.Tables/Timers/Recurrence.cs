@@ -2,7 +2,7 @@ using Raft.Tables.Timers;
 
 namespace Raft;
 
-/// <summary>What a recurring timer does about the times that passed while its group was down or paused, or it failed.</summary>
+/// <summary>A recurring timer's policy for runs that were due while its group was down or paused, or it failed.</summary>
 public enum MissedRuns
 {
     /// <summary>It fires once for all of them, as soon as possible.</summary>

@@ -3,7 +3,7 @@ using Raft.Tables.Rows;
 
 namespace Raft.Tables.Timers;
 
-/// <summary>What the rules of timers know of a transaction. Times are in milliseconds.</summary>
+/// <summary>The rows, clocks and attempt limit that decide when a timer runs next. Times are in milliseconds.</summary>
 /// <param name="Rows">The rows before the transaction.</param>
 /// <param name="Timestamp">The wall time that its handler sees.</param>
 /// <param name="LogTime">Its log time.</param>

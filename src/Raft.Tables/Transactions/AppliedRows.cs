@@ -46,7 +46,7 @@ internal sealed class AppliedRows
     /// <summary>When the oldest idempotency key was stored; null if there is none.</summary>
     public (long Timestamp, long LogTime)? OldestKeyAt { get; private set; }
 
-    /// <summary>What this server's build knows about these rows; null since they were loaded, until it is needed.</summary>
+    /// <summary>This build's data check of these rows; null since they were loaded, until it is needed.</summary>
     public DataCheck? Check { get; set; }
 
     /// <inheritdoc cref="DataCheck.Rows"/>

@@ -12,7 +12,7 @@ using Raft.Tables.Transactions;
 namespace Raft;
 
 /// <summary>
-/// What a command's handler may know and cause besides its state: time, timers and outbox messages. They are part of its
+/// Gives a command's handler the time, and lets it schedule timers and send outbox messages. Those are part of its
 /// transaction, so an exception discards them too. The context is valid only until the handler returns.
 /// </summary>
 /// <remarks>Values are serialized as JSON when they are passed, so they may be part of the state.</remarks>

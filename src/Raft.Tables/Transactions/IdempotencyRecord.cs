@@ -8,7 +8,7 @@ using Raft.Tables.Tables;
 
 namespace Raft.Tables.Transactions;
 
-/// <summary>What an idempotency key remembers. It is a row, so snapshots and backups take it along.</summary>
+/// <summary>The command and result of an idempotency key. It is a row, so snapshots and backups take it along.</summary>
 /// <param name="Fingerprint">The hashes of the command.</param>
 /// <param name="Result">The command's result.</param>
 /// <param name="ResultType">The hash of the name of the result's declared type.</param>

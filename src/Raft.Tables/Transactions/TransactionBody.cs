@@ -26,7 +26,7 @@ internal enum WriteKind
     DryRun,
 }
 
-/// <summary>What a <see cref="CommandRun"/> does within its transaction. Each kind of command has a subclass.</summary>
+/// <summary>The work of a <see cref="CommandRun"/> within its transaction. Each kind of command has a subclass.</summary>
 internal abstract class TransactionBody(OpenTransaction open, string? name)
 {
     /// <summary>The type of the command, or of the timer's command.</summary>

@@ -36,7 +36,7 @@ internal sealed record Receipt(string Key, long[] Writes, long Number, long Tick
 /// <summary>A row that handlers change at random. The releases index it in different ways.</summary>
 internal sealed record Card(int Color, int Seat, string Padding);
 
-/// <summary>What all releases store for a key: its writes, and its pending timers.</summary>
+/// <summary>The data that all releases store for a key: its writes, and its pending timers.</summary>
 internal class Folder
 {
     public List<long> Writes { get; init; } = [];

@@ -18,7 +18,7 @@ internal sealed record LedgerState(ImmutableSortedDictionary<string, long[]> Lis
         blocks is [var only] && only.AsSpan().EndsWith(JsonSerializer.SerializeToUtf8Bytes(this));
 }
 
-/// <summary>What a query of a <see cref="Ledger"/> returns.</summary>
+/// <summary>The result of a query of a <see cref="Ledger"/>.</summary>
 internal sealed record LedgerPage(long[] List, long Revision, bool HasTimer, long Divergence);
 
 /// <summary>

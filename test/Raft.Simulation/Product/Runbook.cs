@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Product;
 
-/// <summary>What the operator keeps doing for a service: changes its members as planned, and responds to its alarms.</summary>
+/// <summary>Acts as a service's operator: changes its members as planned, and responds to its alarms.</summary>
 internal static class Runbook
 {
     public static bool HasWantedMembers(Service service) => service.Hosts.HasFullMembership(service.Cluster.Members);

@@ -10,7 +10,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Seeds;
 
-/// <summary>What a seed simulates.</summary>
+/// <summary>The part of the product that a seed simulates.</summary>
 internal enum SimulationKind
 {
     /// <summary>One group with its state in memory, whose every message and write is checked against Raft's rules.</summary>

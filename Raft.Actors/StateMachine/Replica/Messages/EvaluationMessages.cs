@@ -39,7 +39,7 @@ internal sealed record AdmittedProposal(
     public string? IdempotencyKey { get; init; }
 }
 
-/// <summary>What the node does with an <see cref="AdmittedProposal"/>. By default, it appends the proposal as it is.</summary>
+/// <summary>The decision on an <see cref="AdmittedProposal"/>. By default, the node appends the proposal as it is.</summary>
 /// <param name="Transaction">The data of the <see cref="EntryKind.Transaction"/> entry to append instead.</param>
 /// <param name="Refusal">The response to send instead.</param>
 internal readonly record struct EvaluatedProposal(EncodedPayload? Transaction = null, RaftFailure? Refusal = null);

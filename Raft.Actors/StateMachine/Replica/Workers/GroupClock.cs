@@ -1,8 +1,8 @@
 namespace Raft.Actors.StateMachine.Replica.Workers;
 
 /// <summary>
-/// What a leader has learned of the other voters' wall clocks. Each bound is an offset from its monotonic clock, in milliseconds,
-/// and is infinite if too few voters have responded.
+/// The bounds on the other voters' wall clocks. Each is an offset from the leader's monotonic clock, in milliseconds, and
+/// is infinite if too few voters have responded.
 /// </summary>
 /// <param name="ReachedByOthers">The time that a majority has reached without this server.</param>
 /// <param name="ReachedWithSelf">The time that a majority has reached if this server has.</param>
