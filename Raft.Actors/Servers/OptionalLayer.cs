@@ -4,7 +4,7 @@ using Raft.Settings;
 namespace Raft.Actors.Servers;
 
 /// <summary>
-/// The layer of a server that was started with a plain <see cref="IStateMachine"/>. Its factory may still return a typed state
+/// The layer of a server that was started with a factory of any <see cref="IStateMachine"/>. That may still return a typed state
 /// machine, and only then is the typed layer loaded.
 /// </summary>
 internal sealed class OptionalLayer : IReplicaLayerFactory

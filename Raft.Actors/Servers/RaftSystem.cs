@@ -7,7 +7,7 @@ using Raft.Settings;
 
 namespace Raft;
 
-/// <summary>Starts a Raft server with plain Akka.NET. In a .NET host, use <c>AddRaft</c> of Raft.Hosting instead.</summary>
+/// <summary>Starts a Raft server without a host. In a .NET host, use <c>AddRaft</c> of Raft.Hosting instead.</summary>
 /// <example>
 /// <code>
 /// var system = RaftSystem.Create&lt;Counter&gt;("raft", hocon);

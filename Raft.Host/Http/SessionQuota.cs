@@ -109,9 +109,9 @@ internal sealed class SessionQuota(int limit, TimeSpan lifetime, TimeProvider ti
             return "local";
         }
 
-        var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        ReadOnlySpan<byte> bytes = plain.GetAddressBytes();
-        return Convert.ToHexString(plain.AddressFamily == AddressFamily.InterNetworkV6 ? bytes[..(bytes.Length / 2)] : bytes);
+        var unmapped = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        ReadOnlySpan<byte> bytes = unmapped.GetAddressBytes();
+        return Convert.ToHexString(unmapped.AddressFamily == AddressFamily.InterNetworkV6 ? bytes[..(bytes.Length / 2)] : bytes);
     }
 
     private void RemoveExpired(string client)

@@ -44,9 +44,9 @@ public sealed class ChildProcess : IDisposable
             return Processes.Applications.MemberApplication.RunAsync(member).GetAwaiter().GetResult();
         }
 
-        if (arguments is ["plain-application", "--config", var plain])
+        if (arguments is ["hostless-application", "--config", var hostless])
         {
-            return Processes.Applications.PlainApplication.RunAsync(plain).GetAwaiter().GetResult();
+            return Processes.Applications.HostlessApplication.RunAsync(hostless).GetAwaiter().GetResult();
         }
 
         if (arguments is [Backups.StateOnDiskBackupTests.Command, "--config", var visits])

@@ -11,7 +11,7 @@ public sealed class LoadedPackagesTests
 
     [Theory]
     [Trait("Category", LongTest.Category)]
-    [InlineData("plain", "")]
+    [InlineData("hostless", "")]
     [InlineData("hosted", "")]
     [InlineData("typed", "Raft.Tables")]
     public async Task Application_loads_only_the_layers_that_it_uses(string application, string expected)

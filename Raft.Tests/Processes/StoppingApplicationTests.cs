@@ -71,7 +71,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
             Id = "n1",
             Assembly = "Raft.Tests.dll",
             ProgramDirectory = AppContext.BaseDirectory,
-            Command = "plain-application",
+            Command = "hostless-application",
             Directory = directory.Path,
             Http = new Uri("http://127.0.0.1:1"),
             OnLine = line => _ = line == "runs" && started.TrySetResult(),

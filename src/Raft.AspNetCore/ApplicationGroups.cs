@@ -135,7 +135,7 @@ internal sealed class ApplicationGroups
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
 
-    /// <summary>Returns the quota endpoints of a group of plain keys, or else of the dictionary that the request names.</summary>
+    /// <summary>Returns the quota endpoints of a group of raw keys, or else of the dictionary that the request names.</summary>
     public QuotaEndpoints QuotaOf(HttpContext context)
     {
         var runtime = RuntimeOf(_services);

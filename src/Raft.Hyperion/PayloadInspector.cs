@@ -88,7 +88,7 @@ internal ref struct PayloadInspector
             throw new PayloadException($"the type '{primitive.Type}' is not listed in raft.types");
         }
 
-        // A plain System.Object is allowed in a field, but not as the whole payload.
+        // An instance of System.Object itself is allowed in a field, but not as the whole payload.
         if (Remaining > 0 && _bytes[0] == EmptyObject)
         {
             throw new PayloadException($"the type '{typeof(object)}' is not listed in raft.types");

@@ -5,7 +5,7 @@ using Raft.Tables.Client;
 
 namespace Raft;
 
-/// <summary>Starts the server of a typed state machine with plain Akka.NET. See <see cref="RaftSystem"/>.</summary>
+/// <summary>Starts the server of a typed state machine without a host. See <see cref="RaftSystem"/>.</summary>
 public static class TypedServerExtensions
 {
     /// <summary>Starts this actor system's server of a group with a <see cref="TypedStateMachine{TState}"/>.</summary>

@@ -20,7 +20,7 @@ internal static class Program
     {
         await (arguments[0] switch
         {
-            "plain" => RunPlainAsync(),
+            "hostless" => RunHostlessAsync(),
             "hosted" => RunHostedAsync(),
             "typed" => RunTypedAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(arguments)),
@@ -31,7 +31,7 @@ internal static class Program
         Console.WriteLine($"layers: [{string.Join(' ', loaded)}]");
     }
 
-    private static async Task RunPlainAsync()
+    private static async Task RunHostlessAsync()
     {
         using var directory = new TemporaryDirectory();
         var system = RaftSystem.Create("raft", $$"""

@@ -6,7 +6,7 @@ namespace Raft.Settings;
 /// <summary>A configuration key that matches no known setting.</summary>
 /// <param name="Key">The unknown key, such as <c>raft.hartbeat-timeout</c>.</param>
 /// <param name="Nearest">
-/// The most similar known key. Equal to <paramref name="Key"/> if a section was assigned a plain value.
+/// The most similar known key. Equal to <paramref name="Key"/> if a section was assigned a single value.
 /// </param>
 internal sealed record UnknownKey(string Key, string Nearest)
 {
@@ -133,7 +133,7 @@ internal static class ConfigurationKeys
             return [];
         }
 
-        // The candidates include sections, so a section that was assigned a plain value is its own closest match.
+        // The candidates include sections, so a section that was assigned a single value is its own closest match.
         var all = Paths(defined, section, uncheckedSections).ToArray();
         return [.. unknown.Select(key => new UnknownKey(key, Nearest(key, all)))];
     }

@@ -91,7 +91,7 @@ internal sealed class Campaign(NodeState state, NodeOutput output)
     }
 
     /// <summary>
-    /// Sets the election deadline to one plain timeout from now, as after contact with the leader (dissertation 3.4). This drops
+    /// Sets the election deadline to one timeout from now, as after contact with the leader (dissertation 3.4). This drops
     /// the extra time of <see cref="AwaitElection"/>.
     /// </summary>
     public void ResetElectionTimer()

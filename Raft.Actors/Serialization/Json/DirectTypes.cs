@@ -17,7 +17,7 @@ internal static class DirectTypes
     // This also excludes recursive types, and with them cycles.
     private const int MaxDepth = 8;
 
-    /// <summary>Returns the codec of a type; null if it is not plain.</summary>
+    /// <summary>Returns the codec of a type; null if it has none.</summary>
     public static DirectCodec? CreateCodec(JsonTypeInfo info, int depth = 0)
     {
         var type = info.Type;

@@ -26,7 +26,7 @@ internal ref struct DirectWriter(Span<byte> initial, object root)
     /// <summary>Declines a value that holds an object twice, because it would be read back as two.</summary>
     public void RequireUnshared(object part)
     {
-        // No plain type contains itself.
+        // No type with a direct codec contains itself.
         if (part == root)
         {
             return;

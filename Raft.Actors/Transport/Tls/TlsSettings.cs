@@ -83,8 +83,8 @@ internal sealed record TlsSettings
         var flags = X509KeyStorageFlags.DefaultKeySet;
         foreach (var name in section.GetStringList("flags", []))
         {
-            var plain = name.Replace("-", string.Empty, StringComparison.Ordinal);
-            flags |= Enum.TryParse<X509KeyStorageFlags>(plain, ignoreCase: true, out var flag)
+            var flagName = name.Replace("-", string.Empty, StringComparison.Ordinal);
+            flags |= Enum.TryParse<X509KeyStorageFlags>(flagName, ignoreCase: true, out var flag)
                 ? flag
                 : throw new ConfigurationException(
                     $"{Tcp}.ssl.certificate.flags: '{name}' is not one of default-key-set, exportable, machine-key-set, "

@@ -77,7 +77,7 @@ internal sealed class SqliteJournal : IJournalFiles
     public IEnumerable<JournalRow> Read()
     {
         // Until the write-ahead log is checkpointed, SQLite needs auxiliary files next to the database and creates them, so
-        // read-only mode cannot use a plain connection.
+        // read-only mode cannot use an ordinary connection.
         using var reader = _isReadOnly ? null : SqliteDatabase.OpenReader(Location);
         foreach (var row in JournalTable.Read(reader ?? ReadOnlyFile.Connection, _persistenceId))
         {

@@ -59,7 +59,7 @@ internal sealed class CompositeKey : KeyCodec
         var codec = new CompositeKey(type, constructor, parts);
         var problem = codec.IsTuple ? null : codec.FindOtherData() ?? KeySemantics.FindProblem(codec);
         return problem is null ? codec : throw new NotSupportedException(
-            $"{type} cannot be a key or a part of one, because {problem}; use a plain sealed record, or {ConverterAdvice}");
+            $"{type} cannot be a key or a part of one, because {problem}; use a simple sealed record, or {ConverterAdvice}");
     }
 
     public override TypeSchema CreateSchema()

@@ -124,8 +124,8 @@ internal static class KeyText
         }
         else
         {
-            var plain = text.StartsWith('"') ? JsonSerializer.Deserialize<string>(text)! : text;
-            Parts[type.Kind].Codec.Write(bytes, Parts[type.Kind].Parse(plain));
+            var unquoted = text.StartsWith('"') ? JsonSerializer.Deserialize<string>(text)! : text;
+            Parts[type.Kind].Codec.Write(bytes, Parts[type.Kind].Parse(unquoted));
         }
     }
 

@@ -49,7 +49,7 @@ public abstract partial class TypedStateMachine
         if (command.Value is not TransactionLink link)
         {
             throw new PayloadException(
-                $"{GetType().Name} applies only transactions, but this is a plain command of a low-level state machine; in a "
+                $"{GetType().Name} applies only transactions, but this is a command of a low-level state machine; in a "
                 + "test, send commands through a RaftTestGroup");
         }
 

@@ -4,13 +4,13 @@ namespace Raft.Simulation.Commands;
 internal sealed partial record Mutation
 {
     private const string AwaitedWrite = "var write = state.Journal.AwaitedWrite;";
-    private const string PlainTimeout = $"ResetElectionTimer(); if (state.Term >= 0) {{ return; }} {AwaitedWrite}";
+    private const string UnextendedTimeout = $"ResetElectionTimer(); if (state.Term >= 0) {{ return; }} {AwaitedWrite}";
 
     private static IEnumerable<Mutation> SlowServers =>
     [
-        new("slow disks: an election does not wait for writes", "Node/Elections/Campaign.cs", AwaitedWrite, PlainTimeout),
+        new("slow disks: an election does not wait for writes", "Node/Elections/Campaign.cs", AwaitedWrite, UnextendedTimeout),
         ForProduct("slow disks: a cluster's elections do not wait for writes", "Node/Elections/Campaign.cs",
-            AwaitedWrite, PlainTimeout),
+            AwaitedWrite, UnextendedTimeout),
         new("slow disks: failed elections do not back off", "Node/Elections/Campaign.cs", "failedElections > 0", "false"),
         ForProduct("slow disks: not reported", "Node/NodeStatusReporter.cs", "health.SlowDiskReason ?? ", string.Empty),
         ForProduct("slow disks: a slow leader stays", "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",

@@ -31,7 +31,7 @@ internal sealed class Database : IDisposable
             }
         }
 
-        // Without extended result codes, some statements report a failed checksum as a plain I/O error, even through
+        // Without extended result codes, some statements report a failed checksum as a generic I/O error, even through
         // sqlite3_extended_errcode.
         Check(raw.sqlite3_extended_result_codes(_handle, 1));
         SetBusyTimeout(TimeSpan.FromMinutes(1));

@@ -3,10 +3,8 @@ using Raft.Tests.Hosting;
 
 namespace Raft.Tests.Processes.Applications;
 
-/// <summary>
-/// A server in a plain actor system without a generic host, as shown in the README, run in a child process.
-/// </summary>
-internal static class PlainApplication
+/// <summary>A server without a generic host, as shown in the README, run in a child process.</summary>
+internal static class HostlessApplication
 {
     public static async Task<int> RunAsync(string file)
     {
