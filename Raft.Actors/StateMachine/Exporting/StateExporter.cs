@@ -17,13 +17,11 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
     // A replica that catches up opens views for clients that have long turned elsewhere, and these would block the next backup.
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
 
-    // A state machine may scan much data and yield little. Send a partial chunk after this time, or the client would time out.
     private static readonly TimeSpan MaxFillTime = TimeSpan.FromSeconds(1);
 
     // The senders of the requests that have overtaken an earlier one.
     private readonly Dictionary<long, IActorRef> _requests = [];
-    private IEnumerator<ReadOnlyMemory<byte>>? _frames;
-    private ReadOnlyMemory<byte> _remainder;
+    private FrameChunker? _chunker;
     private IRaftReply _next = first;
     private long _nextChunk = -1;
 
@@ -35,7 +33,7 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
         {
             Context.Stop(Self);
         }
-        else if (message is OpenExport && _frames is not null)
+        else if (message is OpenExport && _chunker is not null)
         {
             Sender.Tell(new SnapshotNotFound("an export with this ID is already open"));
         }
@@ -50,7 +48,7 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
     {
         using (view)
         {
-            _frames?.Dispose();
+            _chunker?.Dispose();
         }
     }
 
@@ -99,27 +97,10 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
 
     private ExportChunk ReadAfter(ExportChunk sent)
     {
-        _frames ??= SnapshotFrames.Write([], [], view.Blocks()).GetEnumerator();
-        var bytes = GC.AllocateUninitializedArray<byte>(chunkBytes);
-        var length = 0;
-        var isLast = false;
-        var clock = Context.System.Scheduler;
-        var dueAt = clock.HighResMonotonicClock + MaxFillTime;
-        while (length < bytes.Length && !isLast && (length == 0 || clock.HighResMonotonicClock < dueAt))
-        {
-            if (_remainder.IsEmpty)
-            {
-                isLast = !_frames.MoveNext();
-                _remainder = isLast ? default : _frames.Current;
-            }
-
-            var count = Math.Min(_remainder.Length, bytes.Length - length);
-            _remainder[..count].CopyTo(bytes.AsMemory(length));
-            _remainder = _remainder[count..];
-            length += count;
-        }
-
-        var chunk = bytes.AsMemory(0, length);
-        return sent with { Bytes = chunk, Checksum = Crc32C.Continue(sent.Checksum, chunk.Span), IsLast = isLast };
+        var scheduler = Context.System.Scheduler;
+        _chunker ??= new FrameChunker(
+            SnapshotFrames.Write([], [], view.Blocks()), chunkBytes, MaxFillTime, () => scheduler.HighResMonotonicClock);
+        var bytes = _chunker.ReadChunk();
+        return sent with { Bytes = bytes, Checksum = Crc32C.Continue(sent.Checksum, bytes.Span), IsLast = _chunker.IsAtEnd };
     }
 }

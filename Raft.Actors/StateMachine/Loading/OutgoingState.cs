@@ -20,19 +20,17 @@ internal sealed class OutgoingState(
     PeerHeader header, long stream, byte[] bookmark, IStateMachineSnapshot view, int chunkBytes, int window, Func<TimeSpan> clock)
     : IDisposable
 {
-    // An incremental snapshot may scan much data and yield little. Send a partial chunk after this time, or the follower
-    // would time out.
     private static readonly TimeSpan MaxFillTime = TimeSpan.FromMilliseconds(100);
 
     private readonly Queue<StateChunk> _unacknowledged = new();
-    private IEnumerator<ReadOnlyMemory<byte>>? _frames;
-    private ReadOnlyMemory<byte> _remainder;
+    private FrameChunker? _chunker;
     private long _offset;
     private uint _checksum;
-    private bool _isAtEnd;
 
     /// <summary>The bytes of the upload that the bookmark counts, or null. The view is disposed with this object.</summary>
     public IStateMachineSnapshot? Upload { get; init; }
+
+    private bool IsAtEnd => _chunker is { IsAtEnd: true };
 
     /// <summary>
     /// Returns the chunks to send for a follower's request. The snapshot is read lazily, and its exceptions propagate.
@@ -52,7 +50,7 @@ internal sealed class OutgoingState(
             }
         }
 
-        while (!_isAtEnd && _unacknowledged.Count < Math.Min(window, IncomingState.MaxChunksAhead))
+        while (!IsAtEnd && _unacknowledged.Count < Math.Min(window, IncomingState.MaxChunksAhead))
         {
             var chunk = Next();
             _unacknowledged.Enqueue(chunk);
@@ -63,34 +61,20 @@ internal sealed class OutgoingState(
     /// <inheritdoc />
     public void Dispose()
     {
-        _frames?.Dispose();
+        _chunker?.Dispose();
         Upload?.Dispose();
         view.Dispose();
     }
 
     private StateChunk Next()
     {
-        _frames ??= SnapshotFrames.Write(BookmarkBlocks(), Upload?.Blocks() ?? [], view.Blocks()).GetEnumerator();
-        var bytes = GC.AllocateUninitializedArray<byte>(chunkBytes);
-        var length = 0;
-        var dueAt = clock() + MaxFillTime;
-        while (length < bytes.Length && !_isAtEnd && (length == 0 || clock() < dueAt))
-        {
-            if (_remainder.IsEmpty)
-            {
-                _isAtEnd = !_frames.MoveNext();
-                _remainder = _isAtEnd ? default : _frames.Current;
-            }
-
-            var count = Math.Min(_remainder.Length, bytes.Length - length);
-            _remainder[..count].CopyTo(bytes.AsMemory(length));
-            _remainder = _remainder[count..];
-            length += count;
-        }
-
-        _checksum = Crc32C.Continue(_checksum, bytes.AsSpan(0, length));
-        _offset += length;
-        return new StateChunk(header, stream, _offset - length, bytes.AsMemory(0, length), _checksum, _isAtEnd);
+        _chunker ??= new FrameChunker(
+            SnapshotFrames.Write(BookmarkBlocks(), Upload?.Blocks() ?? [], view.Blocks()), chunkBytes, MaxFillTime, clock);
+        var bytes = _chunker.ReadChunk();
+        _checksum = Crc32C.Continue(_checksum, bytes.Span);
+        var chunk = new StateChunk(header, stream, _offset, bytes, _checksum, _chunker.IsAtEnd);
+        _offset += bytes.Length;
+        return chunk;
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> BookmarkBlocks() =>
