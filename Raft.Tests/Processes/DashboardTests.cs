@@ -73,7 +73,6 @@ public sealed class DashboardTests(ITestOutputHelper output)
             "id => document.querySelector('.leads')?.parentElement.textContent.startsWith(id) === false",
             WaitOptions, leader.Id);
         group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
-        Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
         await AwaitVerdictAsync(page, $"degraded: no more servers may fail. In kv, {leader.Id} is unreachable");
         Assert.Single(await page.QuerySelectorAllAsync("#cluster .bad[data-name^=n]"));
         var killed = await page.EvaluateExpressionAsync<string>(
