@@ -2,8 +2,8 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Supervision;
 
-/// <summary>Tests a node whose restart was due just before its damaged journal was moved aside.</summary>
-public sealed class JournalQuarantineRaceTests(ITestOutputHelper output) : GroupTest(output)
+/// <summary>Tests that a running node counts a quarantine of its journal, of which its supervisor has learned late.</summary>
+public sealed class JournalQuarantineCountTests(ITestOutputHelper output) : GroupTest(output)
 {
     [Fact]
     public async Task Quarantine_is_counted_as_a_repair_by_a_node_that_has_already_started()
