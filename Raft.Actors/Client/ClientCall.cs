@@ -100,7 +100,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public string Address { get; private set; } = string.Empty;
 
     /// <summary>The servers that a read was sent to. Each may still run it.</summary>
-    public IEnumerable<string> ReadAddresses => (_earlierAddresses ?? []).Union([Address]).Where(static one => one.Length > 0);
+    public IEnumerable<string> ReadAddresses =>
+        (_earlierAddresses ?? []).Union([Address]).Where(static address => address.Length > 0);
 
     /// <summary>The number of attempts so far.</summary>
     public int Attempts { get; private set; }

@@ -244,7 +244,7 @@ internal sealed partial class RaftClientActor
         }
 
         // A removed server knows no leader, but its last configuration may name servers that do.
-        return status.Configuration.Servers.Where(server => server.Id != status.ServerId).Select(static one => one.Address);
+        return status.Configuration.Servers.Where(server => server.Id != status.ServerId).Select(static server => server.Address);
     }
 
     /// <summary>

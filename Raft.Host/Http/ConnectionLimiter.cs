@@ -23,7 +23,7 @@ internal sealed class ConnectionLimiter(int maxConnections, RateLimitedHttpLog l
     public static long? ReadFileLimit()
     {
         var lines = File.Exists(LimitsFile) ? File.ReadAllLines(LimitsFile) : [];
-        var line = Array.Find(lines, static one => one.StartsWith("Max open files", StringComparison.Ordinal));
+        var line = Array.Find(lines, static candidate => candidate.StartsWith("Max open files", StringComparison.Ordinal));
         return line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]
             && long.TryParse(soft, CultureInfo.InvariantCulture, out var limit) ? limit : null;
     }

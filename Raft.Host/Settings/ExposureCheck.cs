@@ -30,12 +30,12 @@ internal static class ExposureCheck
     public static string? Require(IReadOnlyList<NodeConfiguration> configurations)
     {
         var exposed = configurations
-            .SelectMany(static one => FindExposedListeners(one).Select(listener => (Listener: listener, one.Host.Insecure)))
+            .SelectMany(static node => FindExposedListeners(node).Select(listener => (Listener: listener, node.Host.Insecure)))
             .ToArray();
-        var refused = exposed.Where(static one => one.Insecure < one.Listener.RequiredMode).ToArray();
+        var refused = exposed.Where(static exposure => exposure.Insecure < exposure.Listener.RequiredMode).ToArray();
         if (refused.Length > 0)
         {
-            var mode = refused.Max(static one => one.Listener.RequiredMode) == InsecureMode.On ? "on" : "http";
+            var mode = refused.Max(static exposure => exposure.Listener.RequiredMode) == InsecureMode.On ? "on" : "http";
             throw new RaftConfigurationException(
                 $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
                 + (mode == "on"
@@ -49,7 +49,7 @@ internal static class ExposureCheck
     }
 
     private static string Text((ExposedListener Listener, InsecureMode)[] listeners) =>
-        string.Join("; ", listeners.Select(static one => one.Listener.Text).Distinct());
+        string.Join("; ", listeners.Select(static exposure => exposure.Listener.Text).Distinct());
 
     private static IEnumerable<ExposedListener> FindExposedListeners(NodeConfiguration configuration)
     {

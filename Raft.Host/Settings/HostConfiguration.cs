@@ -53,7 +53,8 @@ internal static class HostConfiguration
     }
 
     private static IEnumerable<string> Elements(IConfigurationSection section) =>
-        section.Value?.Split(',', StringSplitOptions.TrimEntries) ?? section.GetChildren().Select(static one => one.Value ?? "");
+        section.Value?.Split(',', StringSplitOptions.TrimEntries)
+            ?? section.GetChildren().Select(static child => child.Value ?? "");
 
     private static string List(IEnumerable<string> elements) => $"[{string.Join(", ", elements.Select(Quote))}]";
 

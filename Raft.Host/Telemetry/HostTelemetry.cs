@@ -34,8 +34,8 @@ internal static class HostTelemetry
     /// </summary>
     public static void AddTelemetry(this WebApplicationBuilder builder, string server)
     {
-        var variables = ServerConfiguration.Variables().Where(static one =>
-            one.Key.StartsWith("OTEL_", StringComparison.Ordinal));
+        var variables = ServerConfiguration.Variables().Where(static variable =>
+            variable.Key.StartsWith("OTEL_", StringComparison.Ordinal));
         builder.Configuration.AddInMemoryCollection(variables!);
         var telemetry = builder.Services.AddOpenTelemetry()
             .ConfigureResource(resource =>

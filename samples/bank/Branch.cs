@@ -35,7 +35,8 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
     /// </summary>
     public string RaftSettings(IReadOnlyList<Branch> all) => $$"""
         raft.server-id = {{Id}}
-        raft.servers = [{{string.Join(", ", all.Select(static one => $"{{ id = {one.Id}, address = \"{one.RaftAddress}\" }}"))}}]
+        raft.servers = [{{string.Join(", ", all.Select(
+            static branch => $"{{ id = {branch.Id}, address = \"{branch.RaftAddress}\" }}"))}}]
         raft.storage.directory = data
         """;
 
@@ -63,7 +64,7 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
                 .WithRemoting(Host, ClusterPort)
                 .WithClustering(new ClusterOptions
                 {
-                    SeedNodes = [.. all.Select(static one => $"akka.tcp://bank@{one.Host}:{one.ClusterPort}")],
+                    SeedNodes = [.. all.Select(static branch => $"akka.tcp://bank@{branch.Host}:{branch.ClusterPort}")],
                 });
             if (sql is not null)
             {

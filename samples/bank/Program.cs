@@ -5,7 +5,7 @@ var hosts = (Environment.GetEnvironmentVariable("BANK_HOSTS") ?? "127.0.0.1,127.
 Branch[] branches =
     [.. hosts.Select((host, index) => new Branch($"{index + 1}", host, 4111 + index, 4121 + index, 5111 + index))];
 
-if (args is [var id, .. var command] && branches.FirstOrDefault(one => one.Id == id) is { } branch)
+if (args is [var id, .. var command] && branches.FirstOrDefault(candidate => candidate.Id == id) is { } branch)
 {
     if (command is not [])
     {

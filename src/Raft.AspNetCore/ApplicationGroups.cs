@@ -141,7 +141,7 @@ internal sealed class ApplicationGroups
         var runtime = RuntimeOf(_services);
         var group = GroupOf(context);
         var hasRawKeys = group.Server.StateMachineType() == typeof(KeyValueStateMachine)
-            && runtime?.Builder.Groups.Any(one => runtime.Builder.DictionariesOf(one.Name).Any()) != true;
+            && runtime?.Builder.Groups.Any(declared => runtime.Builder.DictionariesOf(declared.Name).Any()) != true;
         return hasRawKeys ? QuotaEndpoints.OfGroup(group.Gateway, _settings) : QuotaEndpoints.OfDictionary(context, runtime);
     }
 

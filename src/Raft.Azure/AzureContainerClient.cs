@@ -59,9 +59,9 @@ internal sealed class AzureContainerClient(BlobContainerClient container) : IBuc
     {
         var listing = container.GetBlobsByHierarchyAsync(BlobTraits.None, BlobStates.None, "/", prefix, cancellationToken);
         var first = await listing.AsPages(page).FirstAsync(cancellationToken).ConfigureAwait(false);
-        var objects = first.Values.Select(static one => one.IsPrefix
-            ? new ListedObject(one.Prefix, 0, IsFolder: true)
-            : new ListedObject(one.Blob.Name, one.Blob.Properties.ContentLength ?? 0, IsFolder: false));
+        var objects = first.Values.Select(static item => item.IsPrefix
+            ? new ListedObject(item.Prefix, 0, IsFolder: true)
+            : new ListedObject(item.Blob.Name, item.Blob.Properties.ContentLength ?? 0, IsFolder: false));
         return (objects, string.IsNullOrEmpty(first.ContinuationToken) ? null : first.ContinuationToken);
     }
 

@@ -303,8 +303,8 @@ public sealed class BackupClient
             await RunStepAsync(group, RaftOutcome.NotDone, async () =>
             {
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
-                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, or "
-                    + "name the groups to restore");
+                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static known => known.Name))}. Add it, "
+                    + "or name the groups to restore");
                 var upload = await run.PlanUploadAsync(group, target.Client).ConfigureAwait(false);
                 var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
                 if (group.IsForWaitingGroup && !configuration.IsAwaitingRestore)

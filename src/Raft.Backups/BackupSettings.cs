@@ -56,7 +56,7 @@ internal sealed record BackupSettings(
     public static ObjectCodec ReadCodec(Config config)
     {
         var allowsUnencrypted = RaftSettingsReader.ReadValue(
-            config, $"{Path}.allow-unencrypted", SettingType.Boolean, static one => one.GetBoolean());
+            config, $"{Path}.allow-unencrypted", SettingType.Boolean, static value => value.GetBoolean());
         return new ObjectCodec(ReadKeys(config), allowsUnencrypted);
     }
 
@@ -87,7 +87,7 @@ internal sealed record BackupSettings(
         (string, string) ReadText(string path) => config.GetValue(path) switch
         {
             var list when list.IsArray() =>
-                (path, string.Join(',', list.GetArray().Select(static one => one.GetString() ?? "?"))),
+                (path, string.Join(',', list.GetArray().Select(static element => element.GetString() ?? "?"))),
             var text when text.IsString() && text.GetString() is { } value => (path, value),
             _ => throw new RaftConfigurationException($"{path} must be a string in quotes"),
         };

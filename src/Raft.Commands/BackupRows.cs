@@ -18,10 +18,10 @@ internal static class BackupRows
         backup.Position = 0;
         await using var decoded = codec.DecodeBackup(backup);
         var reader = new BackupReader(decoded);
-        var parts = from one in manifest.Groups
-                    where one.Name == (onlyGroup ?? one.Name)
-                    orderby one.Part.Number
-                    select (one.Name, one.Part);
+        var parts = from listed in manifest.Groups
+                    where listed.Name == (onlyGroup ?? listed.Name)
+                    orderby listed.Part.Number
+                    select (listed.Name, listed.Part);
         foreach (var (name, part) in parts)
         {
             var blocks = reader.BlocksOfAsync(part, cancellationToken);

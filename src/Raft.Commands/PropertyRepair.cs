@@ -14,16 +14,17 @@ internal static class PropertyRepair
 
     public static RawJson Merge(RowLine old, RowLine present, string[] names)
     {
-        var restored = PropertiesOf(old).Where(one => names.Contains(one.Name)).ToDictionary(static one => one.Name);
+        var restored = PropertiesOf(old).Where(property => names.Contains(property.Name))
+            .ToDictionary(static property => property.Name);
 
         // A property converts to its original text, with its name.
-        var merged = PropertiesOf(present).Select(one => restored.GetValueOrDefault(one.Name, one).ToString());
+        var merged = PropertiesOf(present).Select(property => restored.GetValueOrDefault(property.Name, property).ToString());
         return new RawJson($"{{{string.Join(',', merged)}}}");
     }
 
     private static string? FindMissing(SourcedRow line, string[] required)
     {
-        var names = PropertiesOf(line.Row).ConvertAll(static one => one.Name);
+        var names = PropertiesOf(line.Row).ConvertAll(static property => property.Name);
         return required.Except(names).FirstOrDefault() is { } missing
             ? $"{line.Source} has no property '{missing}' (it has {string.Join(", ", names.DefaultIfEmpty("none"))})"
             : null;

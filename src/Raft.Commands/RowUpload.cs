@@ -75,7 +75,7 @@ internal sealed class RowUpload(FailoverHttpClient client, bool hasGroup, string
         _batch.Clear();
         _batchLength = 0;
         var group = hasGroup || first.Row.Group is null ? null : $"/groups/{Uri.EscapeDataString(first.Row.Group)}/";
-        var body = DataFormat.Write(Array.ConvertAll(batch, static one => one.Row));
+        var body = DataFormat.Write(Array.ConvertAll(batch, static line => line.Row));
         Unknown = batch.Length;
         var response = await client.SendJsonAsync(HttpMethod.Post, $"{group}tables{query}", body, cancellationToken);
         if (response["error"] is { } error)

@@ -35,7 +35,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         command.Add(Urls);
         command.Add(AsJson);
         if (command is not (RootCommand or { Name: "backup" or "archive" or "replica" })
-            && command.Options.All(one => one.Name != Group.Name))
+            && command.Options.All(option => option.Name != Group.Name))
         {
             command.Add(Group);
         }

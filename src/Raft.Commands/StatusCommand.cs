@@ -133,5 +133,6 @@ internal static class StatusCommand
 
     private static IEnumerable<JsonNode> MembersOf(JsonNode group) => group["members"]!.AsArray().OfType<JsonNode>();
 
-    private static IEnumerable<IRenderable> Cells(params JsonNode?[] values) => values.Select(static one => new Text($"{one}"));
+    private static IEnumerable<IRenderable> Cells(params JsonNode?[] values) =>
+        values.Select(static value => new Text($"{value}"));
 }

@@ -59,7 +59,7 @@ internal sealed class TableCommands(ServerOptions options)
         var isSafe = output.Encoding.WebName is "utf-8" or "utf-16" || Ascii.IsValid(json.AsSpan());
         return output.WriteLineAsync(isSafe ? json : string.Concat(json.Select(Escape)));
 
-        static string Escape(char one) => char.IsAscii(one) ? char.ToString(one) : $"\\u{(int)one:X4}";
+        static string Escape(char character) => char.IsAscii(character) ? char.ToString(character) : $"\\u{(int)character:X4}";
     }
 
     private static IEnumerable<JsonNode> ItemsOf(JsonNode parent, string name) =>

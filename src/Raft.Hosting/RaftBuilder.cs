@@ -350,7 +350,8 @@ public sealed class RaftBuilder
     }
 
     private static bool TakesFeed<TStateMachine>() => typeof(TStateMachine).GetConstructors()
-        .Any(static constructor => constructor.GetParameters().Any(static one => one.ParameterType == typeof(ChangeFeed)));
+        .Any(static constructor => constructor.GetParameters()
+            .Any(static parameter => parameter.ParameterType == typeof(ChangeFeed)));
 
     private static TStateMachine CreateInjected<TStateMachine>(IServiceProvider services, ChangeFeed? feed) =>
         ActivatorUtilities.CreateInstance<TStateMachine>(services, TakesFeed<TStateMachine>() ? [feed!] : []);

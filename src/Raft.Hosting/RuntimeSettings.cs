@@ -58,7 +58,7 @@ internal sealed class RuntimeSettings
         }
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
-        var groups = builder.Groups.Select(static one => one.Name).ToList();
+        var groups = builder.Groups.Select(static group => group.Name).ToList();
         var records = Records.Concat(builder.Features.SelectMany(static feature => feature.SettingsRecords));
         _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
             ? new SectionReader(section, builder.SystemName, groups, reference, records, hocon)
@@ -90,7 +90,7 @@ internal sealed class RuntimeSettings
                 ? Config.Empty
                 : ConfigurationFactory.ParseString("raft.persistence.reject-changed-payloads = on");
             Config = Complete(
-                Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig,
+                Local?.Apply(userConfig, builder.Groups.Select(static group => group.Name)) ?? userConfig,
                 verification.WithSafeFallback(reference));
             Validate();
             return this;
@@ -227,7 +227,7 @@ internal sealed class RuntimeSettings
         {
             throw new RaftConfigurationException(
                 $"{GroupSections.Path}.{GroupSections.Quoted(stray)}: the process has no such group, only "
-                + $"{string.Join(", ", Builder.Groups.Select(static one => one.Name))}; correct the name, or remove it");
+                + $"{string.Join(", ", Builder.Groups.Select(static group => group.Name))}; correct the name, or remove it");
         }
     }
 
@@ -241,7 +241,7 @@ internal sealed class RuntimeSettings
             _contracts[group.Name] = (machine as IContractSource)?.Contract ?? group.Contract;
         }
 
-        var added = Builder.Types.Concat(declared).Select(static one => one.AssemblyQualifiedName!).ToList();
+        var added = Builder.Types.Concat(declared).Select(static type => type.AssemblyQualifiedName!).ToList();
         var types = userConfig.GetStringList("raft.types", []).Concat(added);
 
         // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
@@ -276,10 +276,10 @@ internal sealed class RuntimeSettings
         }
 
         IsClientOnly = RaftSettingsReader.ReadValue(
-            Config, "raft.client-only", SettingType.Boolean, static one => one.GetBoolean());
-        IsRescue = RaftSettingsReader.ReadValue(Config, RescueMode.Path, SettingType.Boolean, static one => one.GetBoolean());
+            Config, "raft.client-only", SettingType.Boolean, static value => value.GetBoolean());
+        IsRescue = RaftSettingsReader.ReadValue(Config, RescueMode.Path, SettingType.Boolean, static value => value.GetBoolean());
         IsReadyBeforeBootstrap = !IsRescue && RaftSettingsReader.ReadValue(
-            Config, "raft.ready-before-bootstrap", SettingType.Boolean, static one => one.GetBoolean());
+            Config, "raft.ready-before-bootstrap", SettingType.Boolean, static value => value.GetBoolean());
         if (!IsClientOnly && Builder.Groups.FirstOrDefault(static group => group.IsRemote) is { } remote)
         {
             throw new RaftConfigurationException(
@@ -328,7 +328,7 @@ internal sealed class RuntimeSettings
     {
         var server = IsClientOnly ? null : RaftSettings.Create(Config, group);
         var listed = server?.InitialConfiguration ?? GroupSections.Read(Config, group, RaftSettingsReader.ServersOf);
-        _addresses[group] = [.. listed.Servers.Where(one => one.Id != server?.ServerId).Select(static one => one.Address)];
+        _addresses[group] = [.. listed.Servers.Where(peer => peer.Id != server?.ServerId).Select(static peer => peer.Address)];
         if (server is null)
         {
             var client = ClientOf(group, _addresses[group]);

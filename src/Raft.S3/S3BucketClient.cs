@@ -100,7 +100,8 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
             throw new IOException("the response is not a complete S3 listing; check the endpoint");
         }
 
-        var objects = (response.S3Objects ?? []).Select(static one => new ListedObject(one.Key, one.Size ?? 0, IsFolder: false));
+        var objects = (response.S3Objects ?? [])
+            .Select(static item => new ListedObject(item.Key, item.Size ?? 0, IsFolder: false));
         var folders = (response.CommonPrefixes ?? []).Select(static name => new ListedObject(name, 0, IsFolder: true));
         return (objects.Concat(folders), response.IsTruncated == true ? response.NextContinuationToken : null);
     }

@@ -140,7 +140,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
             var found = new MachineInstance(subject, ((RecordedMachine)server.StateMachine!).Machine).Observe(0);
             var differences = expected.CompareWith(
                 found, comparesSnapshots: machine is TypedStateMachine,
-                (what, one, other) => $"{what} is {other} on {server.Id}, not {one}");
+                (what, expectedText, foundText) => $"{what} is {foundText} on {server.Id}, not {expectedText}");
             if (differences.Count > 0)
             {
                 return new CheckFailure(
@@ -163,10 +163,11 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
 
         CheckFailure Mismatch(string location, string actual, string expected)
         {
-            var (one, other) = TextDifference.Between(actual, expected);
+            var (actualText, expectedText) = TextDifference.Between(actual, expected);
             return new CheckFailure(
                 "its results do not match a replay of the log", location,
-                [$"the group returned {one}; a single instance that applied the same log returned {other}"], advice);
+                [$"the group returned {actualText}; a single instance that applied the same log returned {expectedText}"],
+                advice);
         }
     }
 }

@@ -84,7 +84,7 @@ public sealed class ServerMetadata : IReadOnlyDictionary<string, string>, IEquat
     public override int GetHashCode() => Count;
 
     /// <inheritdoc />
-    public override string ToString() => string.Join(", ", _values.Select(static one => $"{one.Key}={one.Value}"));
+    public override string ToString() => string.Join(", ", _values.Select(static pair => $"{pair.Key}={pair.Value}"));
 
     internal static bool IsKey(string key) => ServerId.IsValid(key) && !key.Contains('.', StringComparison.Ordinal);
 }

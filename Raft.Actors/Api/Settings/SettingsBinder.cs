@@ -45,7 +45,7 @@ internal static class SettingsBinder
     /// <summary>Returns the settings that some record types declare, including those of their subsections.</summary>
     public static IEnumerable<DeclaredSetting> SettingsOf(params IEnumerable<Type> records) =>
         from members in records.Select(MembersOf)
-        from setting in members.Settings.Concat(SettingsOf(members.Subsections.Select(static one => one.FieldType)))
+        from setting in members.Settings.Concat(SettingsOf(members.Subsections.Select(static subsection => subsection.FieldType)))
         select setting;
 
     private static void Visit(object record, Action<object, DeclaredSetting> action)

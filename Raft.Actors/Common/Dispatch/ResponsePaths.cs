@@ -89,5 +89,5 @@ internal static class ResponsePaths
     }
 
     private static string FrameSizeOf(IActorRefProvider provider) =>
-        FrameSizes.GetValue(provider, static one => $"{FrameSize.Of(one.Settings.Config)}");
+        FrameSizes.GetValue(provider, static key => $"{FrameSize.Of(key.Settings.Config)}");
 }

@@ -408,7 +408,8 @@ internal sealed class ConfigurationChanges(
 
         bool HasState(ServerId voter) =>
             (voter == state.Self ? integrity.Report : followers.Find(voter)?.Report)?.IsolatedAt is null
-            && integrity.LastCheck?.Replicas.Any(one => one.ServerId == voter && one.Outcome == ReplicaOutcome.Outvoted) != true;
+            && integrity.LastCheck?.Replicas.Any(
+                replica => replica.ServerId == voter && replica.Outcome == ReplicaOutcome.Outvoted) != true;
     }
 
     private bool RemovesVoter(MembershipRequest request, Configuration next) =>

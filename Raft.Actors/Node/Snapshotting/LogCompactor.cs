@@ -71,7 +71,8 @@ internal sealed class LogCompactor(
             CompactableIndex = TrailingBoundary(newest.Index);
             _snapshotNumber = newest.Number;
         }
-        else if (_compacted >= CompactableIndex || IsNeeded(archived) || followers.Any(one => IsNeeded(one.RetainEntriesAfter)))
+        else if (_compacted >= CompactableIndex || IsNeeded(archived)
+            || followers.Any(follower => IsNeeded(follower.RetainEntriesAfter)))
         {
             return;
         }

@@ -418,7 +418,7 @@ internal sealed class SnapshotCoordinator(
         // disk they hold the deleted data, and the room that the next snapshot needs.
         var needsRoom = state.Disk.Shortage is not null
             || (state.Disk is { BaseBytes: > 0 } disk && disk.Space?.FreeBytes < disk.BaseBytes + snapshot.Content.Bytes);
-        var older = retained.All.Where(one => one.Number > DiscardUpTo).Take(state.Settings.Snapshots.Retain - 1);
+        var older = retained.All.Where(stored => stored.Number > DiscardUpTo).Take(state.Settings.Snapshots.Retain - 1);
         ImmutableArray<StoredSnapshot> snapshots = [snapshot, .. discardsLog || needsRoom ? [] : older];
         var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)
         {

@@ -44,7 +44,7 @@ internal sealed record ExceptionDetails(string[] Bases, Dictionary<string, JsonE
         var json = JsonSerializer.Serialize(details, Options);
         while (json.Length > MaxLength && details.Properties.Count > 0)
         {
-            details.Properties.Remove(details.Properties.MaxBy(static one => one.Value.GetRawText().Length).Key);
+            details.Properties.Remove(details.Properties.MaxBy(static property => property.Value.GetRawText().Length).Key);
             json = JsonSerializer.Serialize(details, Options);
         }
 

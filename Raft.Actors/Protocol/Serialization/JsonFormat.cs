@@ -362,7 +362,8 @@ internal sealed class JsonFormat : IObjectFormat
     private JsonType? FindListedBase(Type actual)
     {
         var fitting = Array.FindAll(_listedBases, actual.IsAssignableTo);
-        var best = fitting.MaxBy(one => fitting.Count((CollectionModel.Of(one)?.ImpliedType ?? one).IsAssignableTo));
+        var best = fitting.MaxBy(
+            candidate => fitting.Count((CollectionModel.Of(candidate)?.ImpliedType ?? candidate).IsAssignableTo));
         return best is null ? null : _byType[best];
     }
 

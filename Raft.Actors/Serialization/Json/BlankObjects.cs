@@ -48,7 +48,7 @@ internal static class BlankObjects
             return [];
         }
 
-        var passed = info.Properties.Select(static one => one.AssociatedParameter?.Name);
+        var passed = info.Properties.Select(static property => property.AssociatedParameter?.Name);
         var blank = Construct(info);
         return from view in fields
                from stored in fields

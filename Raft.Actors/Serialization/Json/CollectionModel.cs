@@ -114,7 +114,7 @@ internal abstract class CollectionModel
 
     /// <summary>Whether an instance, or an implementation of the interface, may have a comparer.</summary>
     public bool MayHaveComparer =>
-        ImpliedComparer is not null || Array.Exists(_implementations, static one => one.ImpliedComparer is not null);
+        ImpliedComparer is not null || Array.Exists(_implementations, static model => model.ImpliedComparer is not null);
 
     public bool IsView => _underlying is not null;
 
@@ -183,7 +183,7 @@ internal abstract class CollectionModel
 
         if (_builder is null || comparer?.IsSorted != ImpliedComparer?.IsSorted)
         {
-            var implementation = Array.Find(_implementations, one => one.ImpliedComparer?.IsSorted == comparer?.IsSorted);
+            var implementation = Array.Find(_implementations, model => model.ImpliedComparer?.IsSorted == comparer?.IsSorted);
             return implementation?.Build(items, comparer)
                 ?? throw new ArgumentException($"a '{Type}' cannot have the comparer '{comparer?.Instance}'");
         }
@@ -241,7 +241,8 @@ internal abstract class CollectionModel
         return (CollectionModel)Activator.CreateInstance(model, type)!;
 
         Type[]? ArgumentsOf(Type definition) => type.GetInterfaces().Prepend(type)
-            .FirstOrDefault(one => one.IsGenericType && one.GetGenericTypeDefinition() == definition)?.GenericTypeArguments;
+            .FirstOrDefault(candidate => candidate.IsGenericType && candidate.GetGenericTypeDefinition() == definition)
+            ?.GenericTypeArguments;
     }
 
     private static object DefaultComparerOf(Type definition, Type key) =>
@@ -260,7 +261,7 @@ internal abstract class CollectionModel
     {
         var definition = declared.GetGenericTypeDefinition();
         var fitting = Implementations.Where(candidate => Array.Exists(
-            candidate.GetInterfaces(), one => one.IsGenericType && one.GetGenericTypeDefinition() == definition));
+            candidate.GetInterfaces(), contract => contract.IsGenericType && contract.GetGenericTypeDefinition() == definition));
 
         // One collection of each kind is enough: without a comparer, hashed and sorted. A list is never read as a set.
         var isList = definition == typeof(IList<>) || definition == typeof(IReadOnlyList<>);
@@ -325,8 +326,8 @@ internal abstract class CollectionModel
         public override bool HaveEqualPrimitives(object left, object right) =>
             (typeof(T).IsPrimitive || typeof(T) == typeof(string)) && (left, right) switch
             {
-                (ReadOnlyMemory<T> one, ReadOnlyMemory<T> other) => one.Span.SequenceEqual(other.Span),
-                (IEnumerable<T> one, IEnumerable<T> other) => one.SequenceEqual(other),
+                (ReadOnlyMemory<T> first, ReadOnlyMemory<T> second) => first.Span.SequenceEqual(second.Span),
+                (IEnumerable<T> first, IEnumerable<T> second) => first.SequenceEqual(second),
                 _ => false,
             };
 

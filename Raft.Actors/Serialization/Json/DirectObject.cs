@@ -81,7 +81,8 @@ internal sealed class DirectObject<T>(JsonTypeInfo info, ConstructorInfo? constr
     private Reader CompileReader()
     {
         var reader = Expression.Parameter(typeof(DirectReader).MakeByRefType());
-        var values = properties.ToDictionary(static one => one, static one => Expression.Variable(one.Info.PropertyType));
+        var values = properties.ToDictionary(
+            static property => property, static property => Expression.Variable(property.Info.PropertyType));
         var steps = new List<Expression>();
         foreach (var property in properties)
         {
@@ -89,10 +90,11 @@ internal sealed class DirectObject<T>(JsonTypeInfo info, ConstructorInfo? constr
             steps.Add(Expression.Assign(values[property], Call(Expression.Constant(property.Codec), nameof(Read), reader)));
         }
 
-        var passed = properties.Where(static one => one.Parameter is not null).OrderBy(static one => one.Parameter);
-        var arguments = passed.Select(one => values[one]);
+        var passed = properties.Where(static property => property.Parameter is not null)
+            .OrderBy(static property => property.Parameter);
+        var arguments = passed.Select(property => values[property]);
         var creation = constructor is null ? Expression.New(typeof(T)) : Expression.New(constructor, arguments);
-        var assignments = properties.Except(passed).Select(one => Expression.Bind(one.Info, values[one]));
+        var assignments = properties.Except(passed).Select(property => Expression.Bind(property.Info, values[property]));
 
         // Once the JSON is declined, the values are zeros, which the application's constructor must not see.
         var isDeclined = Expression.Property(reader, nameof(DirectReader.IsDeclined));

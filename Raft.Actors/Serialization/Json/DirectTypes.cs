@@ -87,7 +87,7 @@ internal static class DirectTypes
             ? info.ConstructorAttributeProvider as ConstructorInfo
             : info.Type.GetConstructor(Instance, []);
         var storesAllFields = properties.Count > 0 && properties.Count == info.Type.GetFields(Instance).Length;
-        var passed = properties.Count(static one => one.Parameter is not null);
+        var passed = properties.Count(static property => property.Parameter is not null);
         return storesAllFields && (constructor is null ? info.Type.IsValueType : constructor.GetParameters().Length == passed)
             ? Create(typeof(DirectObject<>), [info.Type], info, constructor, properties.ToArray())
             : null;
@@ -112,7 +112,7 @@ internal static class DirectTypes
         type is { IsAbstract: false, IsExplicitLayout: false } && (type.IsValueType || type.BaseType == typeof(object))
         && ValueModel.Of(type) is { IsFramework: false, IsScalar: false }
         && !HasJsonOptions(type) && !type.IsDefined(typeof(InlineArrayAttribute))
-        && !Array.Exists(type.GetInterfaces(), static one => one.Assembly == typeof(IJsonOnDeserialized).Assembly);
+        && !Array.Exists(type.GetInterfaces(), static contract => contract.Assembly == typeof(IJsonOnDeserialized).Assembly);
 
     private static bool HasJsonOptions(MemberInfo member) =>
         member.GetCustomAttributes<JsonAttribute>().Any(static attribute => attribute is not JsonPropertyNameAttribute);

@@ -52,7 +52,7 @@ internal static class EnumerationClasses
         }
 
         var instances = Array.ConvertAll(fields, static field => field.GetValue(null));
-        return Array.Exists(instances, one => one == written)
+        return Array.Exists(instances, instance => instance == written)
             && Array.Exists(instances, other => other != written && other?.GetType() == type)
             && FindEquality(type)?.Invoke(null, [written, read]) is not true;
     }
@@ -74,8 +74,8 @@ internal static class EnumerationClasses
             .Select(static member => (member.DeclaringType!.Name, Member: ValueModel.NameOf(member)))
 
             // A property and its field are one constant.
-            .DistinctBy(static one => (one.Name, one.Member.Replace("s_", null).Trim('_').ToUpperInvariant()))
-            .Select(static one => $"{one.Name}.{one.Member}"),
+            .DistinctBy(static constant => (constant.Name, constant.Member.Replace("s_", null).Trim('_').ToUpperInvariant()))
+            .Select(static constant => $"{constant.Name}.{constant.Member}"),
     ];
 
     private static IEnumerable<MemberInfo> FindOwn(Type type) => ValueModel.LevelsOf(type).SelectMany(ConstantsIn)
@@ -94,7 +94,7 @@ internal static class EnumerationClasses
 
     /// <summary>Every <c>let</c> in a module is a static member, so they show no intent.</summary>
     private static bool IsFSharpModule(Type owner) => owner is { IsAbstract: true, IsSealed: true }
-        && owner.CustomAttributes.Any(static one => one.AttributeType.Name == "CompilationMappingAttribute");
+        && owner.CustomAttributes.Any(static attribute => attribute.AttributeType.Name == "CompilationMappingAttribute");
 
     private static List<(MemberInfo Member, Type Type)> ConstantsIn(Type owner)
     {

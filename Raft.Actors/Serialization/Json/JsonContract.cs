@@ -90,7 +90,8 @@ internal sealed class JsonContract
     /// </summary>
     public static IEnumerable<Type> DerivedTypes(Type type)
     {
-        var declared = type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false).Select(static one => one.DerivedType);
+        var declared = type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)
+            .Select(static attribute => attribute.DerivedType);
         return declared.Any() || !type.IsAbstract || IsFrameworkType(type) || type.ContainsGenericParameters
             ? declared
             : Implementations.GetOrAdd(type, FindImplementations);
@@ -281,9 +282,9 @@ internal sealed class JsonContract
             bases.Add(level);
         }
 
-        var passesItsParameters = closedBase.IsGenericType && bases.Exists(one => one.IsGenericType
-            && one.GetGenericTypeDefinition() == closedBase.GetGenericTypeDefinition()
-            && one.GetGenericArguments().SequenceEqual(definition.GetGenericArguments()));
+        var passesItsParameters = closedBase.IsGenericType && bases.Exists(baseType => baseType.IsGenericType
+            && baseType.GetGenericTypeDefinition() == closedBase.GetGenericTypeDefinition()
+            && baseType.GetGenericArguments().SequenceEqual(definition.GetGenericArguments()));
         try
         {
             return passesItsParameters ? definition.MakeGenericType(closedBase.GenericTypeArguments) : null;

@@ -98,12 +98,12 @@ internal sealed class JsonDefaults
         {
             // An initializer may use the constructor's arguments, so that each object has its own default.
             var blank = new Lazy<object>(() => _info.CreateObject?.Invoke() ?? ConstructLike(instance));
-            var all = DeclaredProperties(_info).Where(static one => one is { Get: not null, IsExtensionData: false });
+            var all = DeclaredProperties(_info).Where(static property => property is { Get: not null, IsExtensionData: false });
             _dependent ??= _info.CreateObject is null
-                ? [.. all.Where(one => one.AssociatedParameter is null && MissingValues.Find(_info, one) is null)]
+                ? [.. all.Where(property => property.AssociatedParameter is null && MissingValues.Find(_info, property) is null)]
                 : [];
-            _constant ??= [.. all.Except(_dependent).Select(one => Describe(one, blank)).OfType<PropertyDefault>()];
-            return [.. _constant, .. _dependent.Select(one => Describe(one, blank)).OfType<PropertyDefault>()];
+            _constant ??= [.. all.Except(_dependent).Select(property => Describe(property, blank)).OfType<PropertyDefault>()];
+            return [.. _constant, .. _dependent.Select(property => Describe(property, blank)).OfType<PropertyDefault>()];
         }
         finally
         {
@@ -194,7 +194,9 @@ internal sealed class JsonDefaults
         return left.GetType() == right.GetType()
             && _info.Options.GetTypeInfo(left.GetType()) is { Kind: JsonTypeInfoKind.Object } info
             && DeclaredProperties(info).All(
-                one => AreEqual(_replaceMissing(one, one.Get?.Invoke(left)), _replaceMissing(one, one.Get?.Invoke(right))));
+                property => AreEqual(
+                    _replaceMissing(property, property.Get?.Invoke(left)),
+                    _replaceMissing(property, property.Get?.Invoke(right))));
     }
 
     private bool MayLookLikeDefault(JsonPropertyInfo property, object? value) => value switch
@@ -211,7 +213,7 @@ internal sealed class JsonDefaults
 
     /// <summary>An object is empty if it omits all its properties.</summary>
     private static bool IsEmpty(JsonTypeInfo info, object value) =>
-        DeclaredProperties(info).All(one => one.ShouldSerialize?.Invoke(value, one.Get?.Invoke(value)) == false);
+        DeclaredProperties(info).All(property => property.ShouldSerialize?.Invoke(value, property.Get?.Invoke(value)) == false);
 
     private bool IsWrittenAsDefault(JsonPropertyInfo property, object? value)
     {

@@ -35,7 +35,8 @@ internal sealed class JsonShape
     {
         _converted = converted;
         _hasEnum = new(() => FindReachable().Any(static shape => shape.Enum is not null));
-        _hasMethods = new(() => FindReachable().Any(static one => one._converted is not null || ValueModel.HasMethods(one.Type)));
+        _hasMethods = new(() => FindReachable().Any(
+            static shape => shape._converted is not null || ValueModel.HasMethods(shape.Type)));
         _hasMissingValues = new(() => FindReachable().Any(static shape => shape.MissingValues.Count > 0));
         _mayMergeItems = new(() => FindReachable().Any(static shape =>
             shape.Kind is JsonShapeKind.Set or JsonShapeKind.Dictionary && CollectionModel.Of(shape.Type)?.CanBuild == false));
@@ -174,7 +175,7 @@ internal sealed class JsonShape
     public IEnumerable<JsonShape> FindNested() => FindReachable().SelectMany(static shape => shape.Children).Distinct();
 
     private static HashSet<string> RemovedFrom(Type type) =>
-        [.. type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)];
+        [.. type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static attribute => attribute.Name)];
 
     private static JsonShape OfConverted(JsonPropertyInfo property) =>
         new(JsonShapeKind.Opaque, new(() => JsonDefaults.ContractOf(property)))

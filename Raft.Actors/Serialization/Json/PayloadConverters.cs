@@ -48,7 +48,7 @@ internal sealed class PayloadConverters : JsonConverterFactory
     }
 
     private static JsonConverter[] CreateConverters(Assembly assembly) =>
-        [.. assembly.GetCustomAttributes<PayloadConverterAttribute>().Select(static one => Create(one.Converter))];
+        [.. assembly.GetCustomAttributes<PayloadConverterAttribute>().Select(static attribute => Create(attribute.Converter))];
 
     private static JsonConverter Create(Type type) =>
         type.IsAssignableTo(typeof(JsonConverter))

@@ -233,7 +233,7 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
                 + "derived ones with [JsonDerivedType]";
         }
 
-        foreach (var derived in info.PolymorphismOptions?.DerivedTypes.Select(static one => one.DerivedType) ?? [])
+        foreach (var derived in info.PolymorphismOptions?.DerivedTypes.Select(static subtype => subtype.DerivedType) ?? [])
         {
             Enqueue(derived, member ?? info.Type.Name);
 

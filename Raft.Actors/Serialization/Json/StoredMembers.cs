@@ -58,7 +58,7 @@ internal static class StoredMembers
         var parameters = owner.GetConstructors(Instance).Union(shown.DeclaringType.GetConstructors(Instance))
             .SelectMany(static constructor => constructor.GetParameters())
             .Where(parameter => shown.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase));
-        return fields.Append(shown).SelectMany(static one => one.GetCustomAttributes<T>())
+        return fields.Append(shown).SelectMany(static source => source.GetCustomAttributes<T>())
             .Concat(parameters.SelectMany(static parameter => parameter.GetCustomAttributes<T>()))
             .FirstOrDefault();
     }
@@ -66,14 +66,15 @@ internal static class StoredMembers
     /// <summary>Returns the constructors that create a new object, rather than a copy or one to load.</summary>
     /// <remarks>Reflection cannot call one that takes a span.</remarks>
     public static IEnumerable<ConstructorInfo> ConstructorsOf(Type type) => type.GetConstructors(Instance)
-        .Where(one => one.GetParameters() is [var first, ..] ? first.ParameterType != type : one.IsPublic)
-        .Where(static one => one.GetParameters().All(static parameter => !parameter.ParameterType.IsByRefLike));
+        .Where(constructor => constructor.GetParameters() is [var first, ..] ? first.ParameterType != type : constructor.IsPublic)
+        .Where(static constructor => constructor.GetParameters().All(static parameter => !parameter.ParameterType.IsByRefLike));
 
     /// <summary>Returns the parameter that has a property's name; null if a constructor has none.</summary>
     public static ParameterInfo? FindParameter(ConstructorInfo constructor, JsonPropertyInfo property)
     {
         var name = property.AttributeProvider is MemberInfo member ? ValueModel.NameOf(member).TrimStart('_') : null;
-        return Array.Find(constructor.GetParameters(), one => string.Equals(one.Name, name, StringComparison.OrdinalIgnoreCase));
+        return Array.Find(
+            constructor.GetParameters(), parameter => string.Equals(parameter.Name, name, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Returns a parameter's default value; null if it has none.</summary>
@@ -137,7 +138,8 @@ internal static class StoredMembers
         }
 
         stored.Name = FindAttribute<JsonPropertyNameAttribute>(info, stored)?.Name ?? declared.Name;
-        var shown = info.Properties.FirstOrDefault(one => (one.AttributeProvider as PropertyInfo)?.Name == declared.Name);
+        var shown = info.Properties.FirstOrDefault(
+            property => (property.AttributeProvider as PropertyInfo)?.Name == declared.Name);
         if (shown is null)
         {
             return;
@@ -165,8 +167,8 @@ internal static class StoredMembers
         }
 
         var blank = Create();
-        var others = info.Properties.Where(one => one.Get is not null && FindParameter(constructor, one) is null);
-        if (others.Any(one => !RuntimeHelpers.Equals(one.Get!(blank), JsonDefaults.ZeroOf(one.PropertyType))))
+        var others = info.Properties.Where(property => property.Get is not null && FindParameter(constructor, property) is null);
+        if (others.Any(property => !RuntimeHelpers.Equals(property.Get!(blank), JsonDefaults.ZeroOf(property.PropertyType))))
         {
             info.CreateObject = Create;
         }

@@ -66,15 +66,15 @@ internal sealed class ValueComparer
     {
         var isEqual = (written, read) switch
         {
-            (DateTime { Kind: DateTimeKind.Local } one, DateTime other) when comparesOnlyData => one.ToUniversalTime() == other,
-            (DateTime one, DateTime other) => one == other && one.Kind == other.Kind,
-            (DateTimeOffset one, DateTimeOffset other) => one.EqualsExact(other),
-            (JsonElement one, JsonElement other) => one.ValueKind == other.ValueKind
-                && (one.ValueKind == JsonValueKind.Undefined || JsonElement.DeepEquals(one, other)),
-            (JsonDocument one, JsonDocument other) => JsonElement.DeepEquals(one.RootElement, other.RootElement),
-            (JsonNode one, JsonNode other) => JsonNode.DeepEquals(one, other)
-                && (comparesOnlyData || !(IgnoresCase(one) || BecomesString(one))),
-            (IActorRef one, IActorRef other) => one.Path.Elements.SequenceEqual(other.Path.Elements),
+            (DateTime { Kind: DateTimeKind.Local } left, DateTime right) when comparesOnlyData => left.ToUniversalTime() == right,
+            (DateTime left, DateTime right) => left == right && left.Kind == right.Kind,
+            (DateTimeOffset left, DateTimeOffset right) => left.EqualsExact(right),
+            (JsonElement left, JsonElement right) => left.ValueKind == right.ValueKind
+                && (left.ValueKind == JsonValueKind.Undefined || JsonElement.DeepEquals(left, right)),
+            (JsonDocument left, JsonDocument right) => JsonElement.DeepEquals(left.RootElement, right.RootElement),
+            (JsonNode left, JsonNode right) => JsonNode.DeepEquals(left, right)
+                && (comparesOnlyData || !(IgnoresCase(left) || BecomesString(left))),
+            (IActorRef left, IActorRef right) => left.Path.Elements.SequenceEqual(right.Path.Elements),
             _ => written.Equals(read),
         };
         return isEqual ? null : written switch
@@ -93,14 +93,15 @@ internal sealed class ValueComparer
 
     private static bool IgnoresCase(JsonNode? node) => node switch
     {
-        JsonObject members => members.Options?.PropertyNameCaseInsensitive == true || members.Any(one => IgnoresCase(one.Value)),
+        JsonObject members => members.Options?.PropertyNameCaseInsensitive == true
+            || members.Any(member => IgnoresCase(member.Value)),
         JsonArray items => items.Any(IgnoresCase),
         _ => false,
     };
 
     private static bool BecomesString(JsonNode? node) => node switch
     {
-        JsonObject members => members.Any(static one => BecomesString(one.Value)),
+        JsonObject members => members.Any(static member => BecomesString(member.Value)),
         JsonArray items => items.Any(BecomesString),
         JsonValue value => value.GetValueKind() == JsonValueKind.String && !value.TryGetValue<string>(out _),
         _ => false,
@@ -427,7 +428,8 @@ internal sealed class ValueComparer
     /// </summary>
     private List<object?> Align(IReadOnlyList<object?> written, IReadOnlyList<object?> read, Type itemType, bool isConverted)
     {
-        var byHash = read.GroupBy(static item => HashOf(item, HashDepth)).ToDictionary(static one => one.Key, Enumerable.ToList);
+        var byHash = read.GroupBy(static item => HashOf(item, HashDepth))
+            .ToDictionary(static bucket => bucket.Key, Enumerable.ToList);
         var aligned = new List<object?>(written.Count);
         var unmatched = new List<int>();
         foreach (var item in written)

@@ -71,7 +71,8 @@ internal sealed class ValueModel
         HasIdentity = IsMutable || !(type.IsValueType || IsFramework || overridesEquals || Collection is not null);
         HasConverter = PayloadConverters.Exists(type);
         IsPrimitiveValue = IsPrimitive(type);
-        _hasFinalizer = LevelsOf(type).Any(static one => one != typeof(object) && one.GetMember("Finalize", Declared) is not []);
+        _hasFinalizer = LevelsOf(type)
+            .Any(static level => level != typeof(object) && level.GetMember("Finalize", Declared) is not []);
         _isImmutable = new(() => HoldsOnlyImmutable(type, []), LazyThreadSafetyMode.PublicationOnly);
     }
 
@@ -90,7 +91,7 @@ internal sealed class ValueModel
     public FieldModel[] Fields { get; }
 
     /// <summary>The fields that <see cref="HaveEqualPrimitives"/> does not compare.</summary>
-    public FieldModel[] ComplexFields => field ??= Array.FindAll(Fields, static one => !IsPrimitive(one.Info.FieldType));
+    public FieldModel[] ComplexFields => field ??= Array.FindAll(Fields, static member => !IsPrimitive(member.Info.FieldType));
 
     /// <summary>Compares the numbers, strings, times and enums in two instances' fields at once, and without boxing.</summary>
     public Func<object, object, bool> HaveEqualPrimitives => field ??= CompilePrimitiveComparison(Fields);
@@ -106,14 +107,14 @@ internal sealed class ValueModel
 
     public bool HasConverter { get; }
 
-    public bool HasTables => Array.Exists(Fields, static one => one.IsTable);
+    public bool HasTables => Array.Exists(Fields, static member => member.IsTable);
 
     /// <summary>Whether nothing but tables can change in any value that can be stored as this type, at any depth.</summary>
     public bool IsImmutable => _isImmutable.Value;
 
     // A hidden field may be a cache, which changes when its object is only read.
     private Func<object, object, bool> HaveEqualVisiblePrimitives =>
-        field ??= CompilePrimitiveComparison(Fields.Where(static one => !one.IsHidden));
+        field ??= CompilePrimitiveComparison(Fields.Where(static member => !member.IsHidden));
 
     public static void ClearCache() => Models.Clear();
 
@@ -144,7 +145,7 @@ internal sealed class ValueModel
     public static FieldInfo? BackingFieldOf(PropertyInfo property)
     {
         var isAutomatic = property.GetAccessors(nonPublic: true)
-            .All(static one => one.IsDefined(typeof(CompilerGeneratedAttribute)));
+            .All(static accessor => accessor.IsDefined(typeof(CompilerGeneratedAttribute)));
         return Array.Find(
             property.DeclaringType!.GetFields(Declared),
             field => BareNameOf(field) == property.Name
@@ -162,7 +163,8 @@ internal sealed class ValueModel
     {
         var name = used.GetName().Name;
         return AppDomain.CurrentDomain.GetAssemblies().Where(assembly => assembly == used || (!assembly.IsDynamic
-            && References.GetValue(assembly, static one => one.GetReferencedAssemblies()).Any(one => one.Name == name)));
+            && References.GetValue(assembly, static key => key.GetReferencedAssemblies())
+                .Any(reference => reference.Name == name)));
     }
 
     /// <summary>Returns whether an application's type has hand-written methods or accessors.</summary>
@@ -206,7 +208,8 @@ internal sealed class ValueModel
         var instance = CopyShallow(original) ?? original;
 
         // A record's generated methods cache nothing, and would follow a cycle without end.
-        var readers = Type.GetProperties(BindingFlags.Instance | BindingFlags.Public).Select(static one => one.GetMethod)
+        var readers = Type.GetProperties(BindingFlags.Instance | BindingFlags.Public)
+            .Select(static property => property.GetMethod)
             .Concat([Type.GetMethod(nameof(GetHashCode), []), Type.GetMethod(nameof(ToString), [])])
             .Where(static method => method?.GetParameters() is [] && !method.IsDefined(typeof(CompilerGeneratedAttribute)));
         foreach (var reader in readers)
@@ -246,7 +249,7 @@ internal sealed class ValueModel
             || (!declared.IsSealed && Of(declared).HasConverter);
 
         // Behind an interface, a struct is changed in its box.
-        var hasMutableBox = derived.Any(static type => type.IsValueType && Of(type).Fields.Any(static one => one.IsMutable));
+        var hasMutableBox = derived.Any(static type => type.IsValueType && Of(type).Fields.Any(static field => field.IsMutable));
         return !isOpen && !hasMutableBox && derived.Prepend(declared).All(type => Of(type).IsDeeplyImmutable(visited));
     }
 
@@ -302,8 +305,8 @@ internal sealed class ValueModel
     {
         var left = Expression.Parameter(typeof(object));
         var right = Expression.Parameter(typeof(object));
-        var body = fields.Where(static one => !one.IsIgnored && IsPrimitive(one.Info.FieldType))
-            .Select(one => AreEqual(Read(left, one.Info), Read(right, one.Info)))
+        var body = fields.Where(static field => !field.IsIgnored && IsPrimitive(field.Info.FieldType))
+            .Select(field => AreEqual(Read(left, field.Info), Read(right, field.Info)))
             .Aggregate<Expression, Expression>(Expression.Constant(true), Expression.AndAlso);
         return Expression.Lambda<Func<object, object, bool>>(body, left, right).Compile();
 

@@ -247,8 +247,9 @@ internal sealed class JsonSchemas
     private TypeSchema AddDerivedTypes(TypeSchema schema, JsonTypeInfo info)
     {
         var derived = (info.PolymorphismOptions?.DerivedTypes ?? [])
-            .Select(static one => (Name: FormattableString.Invariant($"({one.TypeDiscriminator})"), Type: one.DerivedType));
-        foreach (var (name, type) in derived.OrderBy(static one => one.Name, StringComparer.Ordinal))
+            .Select(static subtype =>
+                (Name: FormattableString.Invariant($"({subtype.TypeDiscriminator})"), Type: subtype.DerivedType));
+        foreach (var (name, type) in derived.OrderBy(static subtype => subtype.Name, StringComparer.Ordinal))
         {
             schema.Add(new SchemaMember(MemberRole.DerivedType, name, Describe(type)) { Value = ScalarSchemas.NameOf(type) });
         }

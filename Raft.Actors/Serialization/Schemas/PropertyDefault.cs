@@ -44,7 +44,7 @@ internal sealed class PropertyDefault(JsonTypeInfo owner, JsonPropertyInfo prope
     /// <param name="name">The property's stored name.</param>
     public static string? FindRecorded(TypeSchema[] owners, string name)
     {
-        var all = Array.ConvertAll(owners, one => one.Find(name) is { IsStored: true } found ? found.Default : null);
+        var all = Array.ConvertAll(owners, schema => schema.Find(name) is { IsStored: true } found ? found.Default : null);
 
         // A default concerns no row until a release has lacked the property.
         return Array.FindLast(all, static text => text is [DeclaredMark, ..])
@@ -90,8 +90,9 @@ internal sealed class PropertyDefault(JsonTypeInfo owner, JsonPropertyInfo prope
 
         // A constructor that requires the value says nothing about a default.
         var other = StoredMembers.ConstructorsOf(owner.Type)
-            .Where(one => !IsDeclared && !IsVarying && StoredMembers.FindParameter(one, property) is not { IsOptional: false })
-            .Select(one => one == Constructor ? null : Evaluate(one, usesSamples: true))
+            .Where(candidate => !IsDeclared && !IsVarying
+                && StoredMembers.FindParameter(candidate, property) is not { IsOptional: false })
+            .Select(candidate => candidate == Constructor ? null : Evaluate(candidate, usesSamples: true))
             .FirstOrDefault(value => value is not null && Text is not ("" or Required) && value != Text);
         return other is null
             ? null
@@ -146,7 +147,9 @@ internal sealed class PropertyDefault(JsonTypeInfo owner, JsonPropertyInfo prope
         {
             BlankObjects.Construct(constructor, SampleOf, out var acceptsSample);
             BlankObjects.Construct(
-                constructor, one => one == own ? StoredMembers.DefaultOf(own) : SampleOf(one), out var acceptsDefault);
+                constructor,
+                parameter => parameter == own ? StoredMembers.DefaultOf(own) : SampleOf(parameter),
+                out var acceptsDefault);
             if (acceptsSample && !acceptsDefault)
             {
                 return Required;

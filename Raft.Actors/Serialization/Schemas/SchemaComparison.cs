@@ -29,8 +29,8 @@ internal readonly record struct SchemaVerdict(string? Conflict, string? Doubt = 
     public string? For(bool hasServed) => hasServed ? Conflict : Conflict ?? Doubt;
 
     /// <summary>Returns the first conflict and the first doubt.</summary>
-    public static SchemaVerdict Combine(SchemaVerdict one, SchemaVerdict other) =>
-        new(one.Conflict ?? other.Conflict, one.Doubt ?? other.Doubt);
+    public static SchemaVerdict Combine(SchemaVerdict first, SchemaVerdict second) =>
+        new(first.Conflict ?? second.Conflict, first.Doubt ?? second.Doubt);
 }
 
 /// <summary>
@@ -139,8 +139,9 @@ internal sealed class SchemaComparison
                         + "its old discriminator with [JsonDerivedType] or [PayloadName]";
         return moved.FirstOrDefault();
 
-        static IEnumerable<SchemaMember> FindUnmatched(TypeSchema one, TypeSchema other) =>
-            one.Members.Where(member => member.Role == MemberRole.DerivedType && other.Find(member.Name)?.Value != member.Value);
+        static IEnumerable<SchemaMember> FindUnmatched(TypeSchema first, TypeSchema second) =>
+            first.Members.Where(
+                member => member.Role == MemberRole.DerivedType && second.Find(member.Name)?.Value != member.Value);
     }
 
     private static bool HasMovedTupleElement(SchemaMember declared, SchemaMember stored) =>
@@ -173,7 +174,8 @@ internal sealed class SchemaComparison
         var visited = _visited[(declared, history[0])];
 
         // Comparing a scalar leads to nothing else, so it cannot form a cycle, and each of its uses is reported.
-        var isLeaf = declared.Members.Count == 0 && history.Append(declared).All(static one => one.Kind != SchemaKind.KeyWrapper);
+        var isLeaf = declared.Members.Count == 0
+            && history.Append(declared).All(static schema => schema.Kind != SchemaKind.KeyWrapper);
         if (isLeaf || !visited.Exists(earlier => earlier.SequenceEqual(history)))
         {
             visited.Add(history);

@@ -39,7 +39,7 @@ internal sealed record SchemaObject(JsonObject Json, TypeSchema Declared, TypeSc
     {
         var objects = json.IndexOf("null"u8) < 0 ? [] : FindAll(JsonNode.Parse(json), declared, []);
         return objects
-            .SelectMany(static one => one.Json.Where(member => one.Declared.Find(member.Key) is { ReplacesNull: true }))
+            .SelectMany(static owner => owner.Json.Where(member => owner.Declared.Find(member.Key) is { ReplacesNull: true }))
             .Where(static member => member.Value is null)
             .Select(static member => $"'{member.Key}' is null, but is not nullable in this release")
             .FirstOrDefault();

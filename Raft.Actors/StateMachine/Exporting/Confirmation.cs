@@ -37,20 +37,20 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
         Members.Count(static member => member.IsVoter && member.Check.Hash is null) >= Entry.Configuration.QuorumSize;
 
     private IEnumerable<CheckedMember> Members =>
-        from one in Responses
-        let report = one.Response as WitnessReport
+        from reply in Responses
+        let report = reply.Response as WitnessReport
         where report is not null
-        let check = new ReplicaCheck(one.Server, ReplicaOutcome.NotCompared, report.Hash) { IsCopy = report.IsCopy }
-        select new CheckedMember(check, Entry.Configuration.IsVoter(one.Server, report.Journal), IsIsolated: false);
+        let check = new ReplicaCheck(reply.Server, ReplicaOutcome.NotCompared, report.Hash) { IsCopy = report.IsCopy }
+        select new CheckedMember(check, Entry.Configuration.IsVoter(reply.Server, report.Journal), IsIsolated: false);
 
-    public bool HasResponseOf(ServerId server) => Responses.Exists(one => one.Server == server);
+    public bool HasResponseOf(ServerId server) => Responses.Exists(reply => reply.Server == server);
 
     /// <summary>
     /// Returns the hash that a server has reported; null if there is none, or if the server has lost its disk since the entry.
     /// Such a server applies the entry again, but its hash is not that of the state which it exported.
     /// </summary>
     public StateHash? HashOf(ServerId server) =>
-        Responses.Find(one => one.Server == server).Response is WitnessReport report
+        Responses.Find(reply => reply.Server == server).Response is WitnessReport report
         && Entry.Configuration.MatchesJournal(server, report.Journal)
             ? report.Hash
             : null;
@@ -69,7 +69,7 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
     /// <summary>Describes why a copy is not confirmed.</summary>
     public string Explain(CopyVerdict verdict)
     {
-        var responses = string.Join("; ", Responses.Select(static one => $"{one.Server}: {Describe(one.Response)}"));
+        var responses = string.Join("; ", Responses.Select(static reply => $"{reply.Server}: {Describe(reply.Response)}"));
         return verdict switch
         {
             CopyVerdict.NotHashable => NotHashableReason,
@@ -89,7 +89,7 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
     private StateHash? FindConfirmed()
     {
         // After a deploy, even a majority may be the wrong side of a dispute.
-        var isDisputed = Responses.Exists(static one => one.Response is WitnessReport { IsDisputed: true });
+        var isDisputed = Responses.Exists(static reply => reply.Response is WitnessReport { IsDisputed: true });
         return isDisputed ? null : CheckRules.FindConfirmed([.. Members], Entry.Configuration.Voters.Length, isDisputed: false);
     }
 }

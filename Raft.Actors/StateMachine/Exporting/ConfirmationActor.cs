@@ -32,7 +32,8 @@ internal sealed class ConfirmationActor(
     protected override void PreStart()
     {
         var path = ResponseRef.GetClientPath(Self, "confirmation");
-        foreach (var server in entry.Configuration.Servers.Where(one => one.Suffrage == Suffrage.Voter || one.Id == exporter))
+        foreach (var server in entry.Configuration.Servers.Where(
+            member => member.Suffrage == Suffrage.Voter || member.Id == exporter))
         {
             _polls.Add(new Poll(server, new ResponseRef(Self, server, path)) { ProgressAt = Now });
         }
@@ -46,7 +47,7 @@ internal sealed class ConfirmationActor(
         {
             PollAll();
         }
-        else if (message is ReplyReceived reply && _polls.Find(one => one.Server.Equals(reply.Request)) is { } poll)
+        else if (message is ReplyReceived reply && _polls.Find(candidate => candidate.Server.Equals(reply.Request)) is { } poll)
         {
             OnResponse(poll, reply.Response);
         }

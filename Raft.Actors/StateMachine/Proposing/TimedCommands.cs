@@ -167,8 +167,8 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         }
     }
 
-    private bool AreEqual(Apply one, Apply other) => one.Extensions.Span.SequenceEqual(other.Extensions.Span)
-        && BytesOf(one).SequenceEqual(BytesOf(other));
+    private bool AreEqual(Apply left, Apply right) => left.Extensions.Span.SequenceEqual(right.Extensions.Span)
+        && BytesOf(left).SequenceEqual(BytesOf(right));
 
     private ReadOnlySpan<byte> BytesOf(Apply apply) => RequestSchema.RemoveFrom(replica.Codec.Encode(apply.Command)).Bytes.Span;
 

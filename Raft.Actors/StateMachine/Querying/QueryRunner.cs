@@ -214,7 +214,7 @@ internal sealed class QueryRunner(ReplicaContext replica, StateCondition conditi
     private void SendQueryResponses()
     {
         using var turn = Turn.Begin();
-        _queryResponses.ForEach(static one => one.Client.Tell(one.Response));
+        _queryResponses.ForEach(static pending => pending.Client.Tell(pending.Response));
         _queryResponses.Clear();
     }
 

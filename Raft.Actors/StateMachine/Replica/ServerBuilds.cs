@@ -36,7 +36,8 @@ internal static class ServerBuilds
     private static string IdentifyCode(Type type)
     {
         var bases = ValueModel.LevelsOf(type).Skip(1).Select(static level => level.Assembly);
-        List<Assembly> assemblies = [.. bases.Where(static one => !IsFramework(one.GetName())).Prepend(type.Assembly).Distinct()];
+        List<Assembly> assemblies =
+            [.. bases.Where(static assembly => !IsFramework(assembly.GetName())).Prepend(type.Assembly).Distinct()];
         var id = 0u;
         for (var next = 0; next < assemblies.Count; next++)
         {

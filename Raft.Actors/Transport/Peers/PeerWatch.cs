@@ -28,9 +28,10 @@ internal sealed class PeerWatch : IExtension
 
     public void Unwatch(IActorRef watcher) => _watchers.TryRemove(watcher, out _);
 
-    public List<IActorRef> WatchersOf(string address) => Find(one => one.Address == address && !one.OnlyResets);
+    public List<IActorRef> WatchersOf(string address) =>
+        Find(registration => registration.Address == address && !registration.OnlyResets);
 
-    public List<IActorRef> ResetWatchersOf(string address) => Find(one => one.Address == address);
+    public List<IActorRef> ResetWatchersOf(string address) => Find(registration => registration.Address == address);
 
     public void Notify(ConnectionReset reset) =>
         ResetWatchersOf(reset.Address).ForEach(watcher => watcher.Tell(reset, ActorRefs.NoSender));
@@ -62,8 +63,8 @@ internal sealed class PeerWatch : IExtension
     {
         // LINQ over the dictionary's pairs would be JIT-compiled while the group has no leader.
         var found = _watchers.Values.Where(matches).ToList();
-        found.Sort(static (one, other) => one.Order.CompareTo(other.Order));
-        return found.ConvertAll(static one => one.Watcher);
+        found.Sort(static (left, right) => left.Order.CompareTo(right.Order));
+        return found.ConvertAll(static registration => registration.Watcher);
     }
 
     private sealed record Registration(IActorRef Watcher, string? Address, long Order, bool OnlyResets);

@@ -75,7 +75,7 @@ internal sealed class Customers(Servers servers, Guid customer)
     public async Task VerifyAsync(bool hasDueDates)
     {
         var expected =
-            _invoices.Values.Where(one => one.OrderedAt > _restoredAt || _restored.Contains(one.Invoice.Number)).ToList();
+            _invoices.Values.Where(order => order.OrderedAt > _restoredAt || _restored.Contains(order.Invoice.Number)).ToList();
         var stored = await ListAsync();
         foreach (var (invoice, _) in expected)
         {

@@ -99,7 +99,8 @@ internal static class ClusterEndpoints
         group.Leader?.Term,
         group.Leader?.CommitIndex,
         Archive = ArchiveEndpoints.Show(
-            group.Leader?.Archive ?? group.Members.Select(static one => one.Status?.Archive).MinBy(static one => one?.Lag)),
+            group.Leader?.Archive
+                ?? group.Members.Select(static member => member.Status?.Archive).MinBy(static archive => archive?.Lag)),
         Members = group.Members.Select(static member => new
         {
             Id = member.Server.Id.Value,

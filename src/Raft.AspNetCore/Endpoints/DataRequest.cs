@@ -31,7 +31,8 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
             StatusCodes.Status404NotFound,
             "no group with a TypedStateMachine<TState> was found; 'raftctl table list' shows them"),
         _ => throw Invalid(
-            $"name one of the groups {string.Join(", ", groups.Select(static one => one.Name))} with --group, or groups/NAME"),
+            $"name one of the groups {string.Join(", ", groups.Select(static group => group.Name))} "
+            + "with --group, or groups/NAME"),
     };
 
     public static RequestRefusedException Invalid(string reason) => new(StatusCodes.Status400BadRequest, reason);

@@ -148,7 +148,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         }
 
         var name = RequestTarget.Truncate(query.Id!);
-        var choices = found.Take(10).Select(static one => $"--group {one.Group.Name}");
+        var choices = found.Take(10).Select(static match => $"--group {match.Group.Name}");
         throw found.Count == 0
             ? new RequestRefusedException(
                 StatusCodes.Status404NotFound,

@@ -155,8 +155,8 @@ internal sealed class StatusEndpoints(
             status.Slow,
             status.Shedding,
             status.ReleaseConflict,
-            DataProgress = status.DataProgress.Select(static one =>
-                new { Activity = Name(one.Activity), one.Table, one.Rows, one.TotalRows }),
+            DataProgress = status.DataProgress.Select(static progress =>
+                new { Activity = Name(progress.Activity), progress.Table, progress.Rows, progress.TotalRows }),
             status.LeaderPriority,
             UnreachablePeers = status.UnreachablePeers.Select(static peer => peer.Value),
             status.Software,

@@ -298,9 +298,9 @@ public sealed class ArchiveClient
         var serving = readers.RemoveRange(waiting);
         Require(
             serving.IsEmpty || target is not { Time: null, Index: null, Timeline: null },
-            $"nothing waits for a restore: {string.Join(", ", serving.Select(static one => one.Group.Name))} already serve. If "
-            + "an earlier restore was interrupted, it has finished. To roll back, use --time or --index; to replace the state "
-            + "with an earlier cluster's, use --group and --timeline");
+            $"nothing waits for a restore: {string.Join(", ", serving.Select(static reader => reader.Group.Name))} "
+            + "already serve. If an earlier restore was interrupted, it has finished. To roll back, use --time or --index; "
+            + "to replace the state with an earlier cluster's, use --group and --timeline");
         return readers;
     }
 
@@ -314,7 +314,9 @@ public sealed class ArchiveClient
 
     private static ArchivedGroupReader RequireOne(ImmutableArray<ArchivedGroupReader> readers, string reason)
     {
-        Require(readers.Length == 1, $"{reason}; name one of {string.Join(", ", readers.Select(static one => one.Group.Name))}");
+        Require(
+            readers.Length == 1,
+            $"{reason}; name one of {string.Join(", ", readers.Select(static reader => reader.Group.Name))}");
         return readers[0];
     }
 
@@ -326,12 +328,12 @@ public sealed class ArchiveClient
         {
             var name = end.Timeline.Name;
             var timeline = await ArchivedTimeline.ListAsync(end.Folder, [], cancellationToken).ConfigureAwait(false);
-            listed.AddRange(timeline.Periods.Select(one => new ArchivePeriod(
-                reader.Group.Name, name, one.First.Index, one.First.Time, one.Last.Index, one.Last.Time)
+            listed.AddRange(timeline.Periods.Select(period => new ArchivePeriod(
+                reader.Group.Name, name, period.First.Index, period.First.Time, period.Last.Index, period.Last.Time)
             {
                 IsCurrent = name == own,
                 IsOpen = end.IsOpen,
-                NewestBase = Locate(end.Folder.KeyOf(one.Bases[^1])),
+                NewestBase = Locate(end.Folder.KeyOf(period.Bases[^1])),
             }));
         }
 

@@ -62,7 +62,7 @@ internal sealed class ArchiveExport(
         }
         catch (Exception failure) when (failure is InvalidDataException or ReplayException or MalformedMessageException)
         {
-            var stored = point.Period.Bases.Last(one => one.Last.Index <= point.Index);
+            var stored = point.Period.Bases.Last(candidate => candidate.Last.Index <= point.Index);
             await reader.RequestRepairAsync(point.Timeline, stored, cancellationToken).ConfigureAwait(false);
             throw;
         }
@@ -71,7 +71,7 @@ internal sealed class ArchiveExport(
     private async Task<BackupGroup> CopyBaseAsync(RestorePoint point, int number)
     {
         await backup.WriteAsync(RecordKind.Part, default, cancellationToken).ConfigureAwait(false);
-        var stored = point.Period.Bases.Last(one => one.Last.Index <= point.Index);
+        var stored = point.Period.Bases.Last(candidate => candidate.Last.Index <= point.Index);
         var group = await point.Timeline.Folder.ReadAsync(stored, CopyAsync, cancellationToken).ConfigureAwait(false);
         return group with { Part = group.Part with { Number = number, IsStale = true } };
 

@@ -167,7 +167,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         RestorePoint point, long start, Action<ReadOnlyMemory<byte>>? onStateBlock, Action<double> onProgress,
         CancellationToken cancellationToken)
     {
-        var bases = point.Period.Bases.Where((one, position) => position == 0 || one.Last.Index <= start).Reverse();
+        var bases = point.Period.Bases.Where((candidate, position) => position == 0 || candidate.Last.Index <= start).Reverse();
         InvalidDataException? firstFailure = null;
         foreach (var stored in bases)
         {

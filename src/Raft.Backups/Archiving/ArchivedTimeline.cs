@@ -49,10 +49,10 @@ internal sealed class ArchivedTimeline
 
         async Task<TimelineSurvey> SurveyAsync(long before, TimeSearch[] receivers)
         {
-            var survey = new TimelineSurvey(contents.Bases.RemoveAll(one => one.Last.Index >= before));
+            var survey = new TimelineSurvey(contents.Bases.RemoveAll(stored => stored.Last.Index >= before));
             var start = contents.Bases.FirstOrDefault()?.Last ?? default;
             var segments = folder.ListAheadAsync(contents, start, HoursAtOnce, cancellationToken);
-            await foreach (var segment in segments.Where(one => one.Last.Index < before).ConfigureAwait(false))
+            await foreach (var segment in segments.Where(candidate => candidate.Last.Index < before).ConfigureAwait(false))
             {
                 survey.Add(segment);
                 Array.ForEach(receivers, search => search.Add(segment));
@@ -101,13 +101,14 @@ internal sealed class ArchivedTimeline
     }
 
     /// <exception cref="BackupException">No period has the index.</exception>
-    public RestorePoint FindIndex(long index) => RequirePeriods().FirstOrDefault(one => one.Contains(index)) is { } period
-        ? new(this, period, index)
-        : throw NotCovered($"index {index}", moment => moment.Index.CompareTo(index));
+    public RestorePoint FindIndex(long index) =>
+        RequirePeriods().FirstOrDefault(candidate => candidate.Contains(index)) is { } period
+            ? new(this, period, index)
+            : throw NotCovered($"index {index}", moment => moment.Index.CompareTo(index));
 
     /// <summary>Returns the newest base that is not later than a time, for a group without a log.</summary>
     public RestorePoint FindBase(DateTimeOffset time) =>
-        FindIndex((RequirePeriods().LastOrDefault(one => one.First.Time <= time) ?? throw NotCovered(time)).First.Index);
+        FindIndex((RequirePeriods().LastOrDefault(period => period.First.Time <= time) ?? throw NotCovered(time)).First.Index);
 
     /// <summary>Returns the last entry before the time of a search that was passed to <see cref="ListAsync"/>.</summary>
     /// <exception cref="BackupException">No period has the time, or it could mean two states.</exception>
@@ -126,7 +127,7 @@ internal sealed class ArchivedTimeline
         var hasGoneBack = beyond?.Index <= reached.Index;
         var lower = hasGoneBack ? beyond!.Index - 1 : reached.Index;
         var higher = hasGoneBack || beyond is null ? reached.Index : beyond.Index - 1;
-        var period = RequirePeriods().FirstOrDefault(one => one.Contains(lower) && one.Contains(higher));
+        var period = RequirePeriods().FirstOrDefault(candidate => candidate.Contains(lower) && candidate.Contains(higher));
         if (period is null && !hasGoneBack)
         {
             throw NotCovered(search.Time);

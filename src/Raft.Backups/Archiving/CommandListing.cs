@@ -64,7 +64,7 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
         {
             var listed = segment.Entries.Where(isListed)
                 .ToDictionary(static entry => entry.Index, _ => new Outcome(reader.Group.Client.Actor));
-            ImmutableArray<PendingReply> replies = [.. listed.Select(static one => new PendingReply(one.Key, one.Value))];
+            ImmutableArray<PendingReply> replies = [.. listed.Select(static pair => new PendingReply(pair.Key, pair.Value))];
             await replay.ApplyAsync(segment.Entries, plan, replies).ConfigureAwait(false);
             foreach (var entry in segment.Entries)
             {

@@ -334,7 +334,8 @@ internal sealed class LogArchiver
     {
         // After a forced recovery, the abandoned servers may still be running, and writing to their timeline.
         var recoveries = Timeline.RecoveriesOf(log.Term);
-        var ends = await _group.ListEndsAsync(one => one.Group == log.Group && one.Recoveries == recoveries, stopping)
+        var ends = await _group
+            .ListEndsAsync(timeline => timeline.Group == log.Group && timeline.Recoveries == recoveries, stopping)
             .ConfigureAwait(false);
         var judged = new List<(TimelineEnd, EntryOrigin)>();
         foreach (var end in ends)

@@ -75,7 +75,7 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
         await SurveyAsync(contents, reached, Follow, stopping).ConfigureAwait(false);
         try
         {
-            Base = contents.Bases.FirstOrDefault(one => one.Name == Base!.Name)
+            Base = contents.Bases.FirstOrDefault(stored => stored.Name == Base!.Name)
                 ?? throw new InvalidDataException($"the base {folder.KeyOf(Base!)} is not listed");
             if (reached.Index < written)
             {

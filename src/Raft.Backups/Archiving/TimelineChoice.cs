@@ -21,8 +21,8 @@ internal static class TimelineChoice
     public static TimelineEnd? ToContinue(IReadOnlyList<(TimelineEnd End, EntryOrigin Origin)> timelines)
     {
         // All of these are beginnings of this log, so the longest lacks nothing that the others have.
-        var own = timelines.Where(static one => one.Origin == EntryOrigin.Own)
-            .Select(static one => one.End)
+        var own = timelines.Where(static timeline => timeline.Origin == EntryOrigin.Own)
+            .Select(static timeline => timeline.End)
             .OrderByDescending(static end => end.Last.Index)
             .ToList();
         if (own.Find(static end => end.IsOpen) is { } continued)
@@ -53,12 +53,12 @@ internal static class TimelineChoice
 
         if (name is not null)
         {
-            return timelines.FirstOrDefault(one => one.Timeline.Name == name) ?? throw new BackupException(
+            return timelines.FirstOrDefault(end => end.Timeline.Name == name) ?? throw new BackupException(
                 $"the archive has no base in a timeline '{name}'. Check that all servers have the same raft.backup.url. It has "
                 + string.Join("; ", timelines));
         }
 
-        var open = timelines.Where(static one => one.IsOpen).ToList();
+        var open = timelines.Where(static end => end.IsOpen).ToList();
         if (open is [var only])
         {
             return only;

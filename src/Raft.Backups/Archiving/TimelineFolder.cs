@@ -52,7 +52,7 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
         IObjectStore store, string group, CancellationToken cancellationToken)
     {
         var listed = await store.ListAsync($"{Root}/{group}", cancellationToken).ConfigureAwait(false);
-        var folders = listed.Where(static one => one.IsFolder);
+        var folders = listed.Where(static item => item.IsFolder);
         return [.. folders.Select(folder => new TimelineFolder(store, group, Timeline.Parse(folder.Name)))];
     }
 
@@ -61,15 +61,15 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     public async Task<TimelineContents> ListAsync(CancellationToken cancellationToken)
     {
         var listed = await store.ListAsync(Key, cancellationToken).ConfigureAwait(false);
-        var bases = from one in listed
-                    let stored = StoredBase.TryParse(one.Name)
+        var bases = from item in listed
+                    let stored = StoredBase.TryParse(item.Name)
                     where stored is not null
-                    select stored with { Bytes = one.Bytes };
-        var closedAt = from one in listed
-                       let numbers = ArchiveNames.Split(one.Name, TimelineEnd.ClosedExtension)
+                    select stored with { Bytes = item.Bytes };
+        var closedAt = from item in listed
+                       let numbers = ArchiveNames.Split(item.Name, TimelineEnd.ClosedExtension)
                        where numbers.Length == 3
                        select new LogPosition(numbers[0], numbers[1], numbers[2]);
-        var folders = listed.Where(static one => one.IsFolder).Select(static one => one.Name).ToList();
+        var folders = listed.Where(static item => item.IsFolder).Select(static item => item.Name).ToList();
         return new([.. bases], [.. folders.Where(ArchiveNames.IsHour)], [.. closedAt], folders.Contains("bases"));
     }
 
@@ -107,7 +107,7 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
             return null;
         }
 
-        var (last, end) = ends.DefaultIfEmpty().MaxBy(static one => one.Last.Index);
+        var (last, end) = ends.DefaultIfEmpty().MaxBy(static candidate => candidate.Last.Index);
         return new TimelineEnd(this, last, end, IsOpen: !contents.ClosedAt.Contains(last));
     }
 
@@ -188,13 +188,13 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     /// <summary>Deletes the bases before an index, and then the segments that only they need.</summary>
     public async Task DeleteBeforeAsync(TimelineContents contents, long index, CancellationToken cancellationToken)
     {
-        foreach (var expired in contents.Bases.Where(one => one.Last.Index < index))
+        foreach (var expired in contents.Bases.Where(stored => stored.Last.Index < index))
         {
             await DeleteAsync(expired, cancellationToken).ConfigureAwait(false);
         }
 
-        var segments = ListSegmentsAsync(contents, default, cancellationToken).TakeWhile(one => one.First.Index < index);
-        await foreach (var expired in segments.Where(one => one.Last.Index < index).ConfigureAwait(false))
+        var segments = ListSegmentsAsync(contents, default, cancellationToken).TakeWhile(segment => segment.First.Index < index);
+        await foreach (var expired in segments.Where(segment => segment.Last.Index < index).ConfigureAwait(false))
         {
             await store.DeleteAsync(KeyOf(expired), cancellationToken).ConfigureAwait(false);
         }
@@ -226,10 +226,10 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     private async Task<List<StoredSegment>> ListHourAsync(string hour, CancellationToken cancellationToken)
     {
         var listed = await store.ListAsync($"{Key}/{hour}", cancellationToken).ConfigureAwait(false);
-        var segments = from one in listed
-                       let stored = StoredSegment.TryParse(one.Name)
+        var segments = from item in listed
+                       let stored = StoredSegment.TryParse(item.Name)
                        where stored is not null && ArchiveNames.HourOf(stored.First.Timestamp) == hour
-                       select stored with { Bytes = one.Bytes };
+                       select stored with { Bytes = item.Bytes };
         return [.. segments];
     }
 

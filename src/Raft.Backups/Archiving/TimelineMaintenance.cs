@@ -207,7 +207,7 @@ internal sealed class TimelineMaintenance(
     {
         var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
         var rivals = new List<TimelineEnd>();
-        foreach (var other in timelines.Where(one => one.Timeline != folder.Timeline))
+        foreach (var other in timelines.Where(candidate => candidate.Timeline != folder.Timeline))
         {
             var closedChecks = _closedChecks.GetValueOrDefault(other.Timeline.Name);
             if (includesClosed || closedChecks < ChecksOfClosedTimeline)
@@ -224,7 +224,7 @@ internal sealed class TimelineMaintenance(
         }
 
         _coverage = _coverage with { Rivals = [.. rivals] };
-        return timelines.Any(one => one.Timeline == folder.Timeline);
+        return timelines.Any(candidate => candidate.Timeline == folder.Timeline);
     }
 
     /// <summary>
@@ -244,7 +244,7 @@ internal sealed class TimelineMaintenance(
     private async Task PruneAsync(CancellationToken stopping)
     {
         var listed = await folder.ListAsync(stopping).ConfigureAwait(false);
-        var bases = listed.Bases.RemoveAll(one => one.Last.Index > _check.Base!.Last.Index);
+        var bases = listed.Bases.RemoveAll(stored => stored.Last.Index > _check.Base!.Last.Index);
         var expired = RetentionPolicy.CountExpired(bases, group.Settings);
         while (expired > 0 && !await _check.IsIntactAsync(bases[expired], stopping).ConfigureAwait(false))
         {

@@ -24,7 +24,7 @@ internal sealed class TimelineSurvey
     public TimelineSurvey(ImmutableArray<StoredBase> bases)
     {
         _bases = bases;
-        _reached = [.. bases.Select(static one => one.Moment)];
+        _reached = [.. bases.Select(static stored => stored.Moment)];
         foreach (var (earlier, later) in bases.Zip(bases.Skip(1)))
         {
             Compare(earlier.Last, later.Last);
@@ -96,11 +96,11 @@ internal sealed class TimelineSurvey
         }
     }
 
-    private void Compare(LogPosition one, LogPosition other)
+    private void Compare(LogPosition left, LogPosition right)
     {
-        if (one.Contradicts(other))
+        if (left.Contradicts(right))
         {
-            ForkIndex = Math.Min(ForkIndex ?? long.MaxValue, Math.Min(one.Index, other.Index));
+            ForkIndex = Math.Min(ForkIndex ?? long.MaxValue, Math.Min(left.Index, right.Index));
         }
     }
 }

@@ -77,10 +77,10 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
                 $"list /{folder}", client => client.ListAsync(prefix, page, request.Token), request, cancellationToken)
                 .ConfigureAwait(false);
             found.AddRange(
-                from one in objects
-                where one.Name.StartsWith(prefix, StringComparison.Ordinal)
-                let name = one.Name[prefix.Length..]
-                select one with { Name = one.IsFolder ? name.TrimEnd('/') : name });
+                from item in objects
+                where item.Name.StartsWith(prefix, StringComparison.Ordinal)
+                let name = item.Name[prefix.Length..]
+                select item with { Name = item.IsFolder ? name.TrimEnd('/') : name });
             if (page is not null && !pages.Add(page))
             {
                 throw new IOException($"failed to list /{folder} in {Location}: the server repeats a page of the listing");
@@ -198,7 +198,7 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
                 async (client, token) => uploads = await client.ListUploadsAsync(_prefix, before, token).ConfigureAwait(false),
                 body: null,
                 cancellationToken).ConfigureAwait(false);
-            foreach (var (path, upload) in uploads.Where(one => IsOwn(one.Path[_prefix.Length..])))
+            foreach (var (path, upload) in uploads.Where(pending => IsOwn(pending.Path[_prefix.Length..])))
             {
                 await SendAsync(
                     "abort an upload", (client, token) => client.AbortUploadAsync(path, upload, token), null, cancellationToken)

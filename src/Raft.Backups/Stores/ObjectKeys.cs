@@ -20,9 +20,9 @@ internal static class ObjectKeys
     /// <summary>Sorts a listing. It omits invalid names, and repetitions, which rclone has on every page.</summary>
     public static ImmutableArray<ListedObject> ToListing(IEnumerable<ListedObject> objects) =>
     [
-        .. objects.Where(static one => IsValidName(one.Name))
-            .DistinctBy(static one => (one.Name, one.IsFolder))
-            .OrderBy(static one => one.Name, StringComparer.Ordinal)
-            .ThenBy(static one => one.IsFolder),
+        .. objects.Where(static item => IsValidName(item.Name))
+            .DistinctBy(static item => (item.Name, item.IsFolder))
+            .OrderBy(static item => item.Name, StringComparer.Ordinal)
+            .ThenBy(static item => item.IsFolder),
     ];
 }

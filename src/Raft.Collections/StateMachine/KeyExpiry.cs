@@ -29,8 +29,8 @@ internal sealed class KeyExpiry
     private const int MaxBatchBytes = 64 * 1024;
     private const int BatchBytesPerKey = 64;
 
-    private static readonly Comparer<ExpiringEntry> ByExpiry = Comparer<ExpiringEntry>.Create(static (one, other) =>
-        one.ExpiresAt == other.ExpiresAt ? KeyOrder.Instance.Compare(one, other) : one.ExpiresAt.CompareTo(other.ExpiresAt));
+    private static readonly Comparer<ExpiringEntry> ByExpiry = Comparer<ExpiringEntry>.Create(static (left, right) =>
+        left.ExpiresAt == right.ExpiresAt ? KeyOrder.Instance.Compare(left, right) : left.ExpiresAt.CompareTo(right.ExpiresAt));
 
     private readonly SortedSet<ExpiringEntry> _entries = new(ByExpiry);
     private long _batches;

@@ -135,9 +135,9 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
         return KeyValueCommandCodec.TryDecode(command, out var single, out _) ? Text(single) : null;
 
-        static string Text(KeyValueCommand one) =>
-            $"{one.Kind} {Encoding.UTF8.GetString(one.Key.Span)}{(one.Condition == default ? null : " (conditional)")}"
-            + (one.TimeToLive > 0 ? $" for {one.TimeToLive} ms" : null);
+        static string Text(KeyValueCommand change) =>
+            $"{change.Kind} {Encoding.UTF8.GetString(change.Key.Span)}{(change.Condition == default ? null : " (conditional)")}"
+            + (change.TimeToLive > 0 ? $" for {change.TimeToLive} ms" : null);
     }
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) =>

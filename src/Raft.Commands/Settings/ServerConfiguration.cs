@@ -26,7 +26,8 @@ internal static class ServerConfiguration
     {
         // docker-compose passes an unset variable as an empty string.
         var variables = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        foreach (var (name, value) in environment.Where(static one => one.Value.Length > 0 && one.Key.Contains("__")))
+        foreach (var (name, value) in environment.Where(
+            static variable => variable.Value.Length > 0 && variable.Key.Contains("__")))
         {
             variables[name.Replace("__", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal)] = value;
         }

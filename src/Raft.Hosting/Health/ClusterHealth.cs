@@ -54,11 +54,11 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
 
     /// <summary>A sentence about a follower that could not restore its leader's archive; null if there is none.</summary>
     private string? ArchiveMismatch => (
-        from one in Groups
-        from member in one.Members
-        let problem = FindArchiveMismatch(one.Leader?.Archive, member.Status)
+        from groupHealth in Groups
+        from member in groupHealth.Members
+        let problem = FindArchiveMismatch(groupHealth.Leader?.Archive, member.Status)
         where problem is not null
-        select $"But in {one.Name}, {member.Server.Id} reports that {problem}.").FirstOrDefault();
+        select $"But in {groupHealth.Name}, {member.Server.Id} reports that {problem}.").FirstOrDefault();
 
     /// <summary>A sentence about each task that runs on the leaders' data.</summary>
     private IEnumerable<string> Backfills => Groups.SelectMany(static group => group.Leader?.DataProgress ?? [])

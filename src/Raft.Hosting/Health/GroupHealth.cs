@@ -260,7 +260,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>Returns whether less than a majority could read the state if a server got the release that cannot.</summary>
     public bool NeedsReleaseOf(ServerId server)
     {
-        var readers = Members.RemoveAll(static one => !one.CountsTowardQuorum || one.Status!.IsReleaseRefused);
+        var readers = Members.RemoveAll(static member => !member.CountsTowardQuorum || member.Status!.IsReleaseRefused);
         return Members.Any(static member => member.Status?.IsReleaseRefused == true)
             && readers.Length <= Quorum.SizeOf(Voters)
             && readers.Any(member => member.Server.Id == server);
@@ -408,7 +408,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         if (Leader is not null)
         {
             // A leader with a full log refuses all commands, whatever else is wrong.
-            return AdviceFor(Leader.IsLogFull ? Members.FirstOrDefault(one => one.Status == Leader) ?? worst : worst);
+            return AdviceFor(Leader.IsLogFull ? Members.FirstOrDefault(member => member.Status == Leader) ?? worst : worst);
         }
 
         if (CountVoters(static state => state is not (MemberState.Empty or MemberState.Unreachable)) >= Quorum.SizeOf(Voters))

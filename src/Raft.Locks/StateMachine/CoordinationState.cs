@@ -34,7 +34,8 @@ internal sealed record CoordinationState(
         var owners = Owners.ToBuilder();
         foreach (var (name, owner) in Owners)
         {
-            var awaited = owner.Resources.Where(resource => Resources[resource].Holders.All(one => one.Claim.Owner != name));
+            var awaited = owner.Resources.Where(
+                resource => Resources[resource].Holders.All(holder => holder.Claim.Owner != name));
             owners[name] = owner.Renew(Now) with { IsRevoked = true, Resources = owner.Resources.Except(awaited) };
         }
 

@@ -71,8 +71,8 @@ internal sealed class ImportRun
     private static async Task<bool> HasEventsAsync(OpenSource source, string entity, CancellationToken stop) =>
         await source.Reader.HighestAsync(entity, stop).ConfigureAwait(false) > 0;
 
-    private static bool ShareSnapshots(OpenSource one, OpenSource other) =>
-        one.Reader.SnapshotStore is { } store && store == other.Reader.SnapshotStore;
+    private static bool ShareSnapshots(OpenSource left, OpenSource right) =>
+        left.Reader.SnapshotStore is { } store && store == right.Reader.SnapshotStore;
 
     private async Task ListAsync()
     {

@@ -80,7 +80,7 @@ internal sealed class SqlPlugin
         var query = Call(nameof(Queryable.Where), [row.Type], table.Expression, Expression.Lambda(filter, row));
         query = Call(nameof(Queryable.OrderBy), [row.Type, typeof(long)], query, Expression.Lambda(number, row));
         query = Call(nameof(Queryable.Take), [row.Type], query, Expression.Constant(count));
-        return [.. ((IEnumerable<object>)table.Provider.CreateQuery(query)).Select(static one => new SqlRow(one))];
+        return [.. ((IEnumerable<object>)table.Provider.CreateQuery(query)).Select(static stored => new SqlRow(stored))];
 
         // A captured variable becomes a SQL parameter, so that the query is compiled once.
         static Expression Parameter<T>(Expression<Func<T>> captured) => captured.Body;

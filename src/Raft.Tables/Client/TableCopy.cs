@@ -35,7 +35,7 @@ internal sealed class TableCopy<TKey, TRow> : IReadOnlyDictionary<TKey, TRow>
     public static TableCopy<TKey, TRow> CreateEmpty(byte[] prefix, bool isDescending)
     {
         var order = isDescending
-            ? Comparer<ReadOnlyMemory<byte>>.Create(static (one, other) => RowKeys.Order.Compare(other, one))
+            ? Comparer<ReadOnlyMemory<byte>>.Create(static (left, right) => RowKeys.Order.Compare(right, left))
             : RowKeys.Order;
         return new(prefix, ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, Entry>(order));
     }

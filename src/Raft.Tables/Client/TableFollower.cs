@@ -114,7 +114,9 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
         WatchedTable<TKey, TRow> watched, IEnumerable<KeyChange> changes, long revision, TableLoader? replacement)
     {
         var copy = _copy ?? TableCopy<TKey, TRow>.CreateEmpty(watched.Prefix, range.IsDescending);
-        var stored = changes.Where(one => !copy.Reflects(one)).Select(one => one with { Index = revision }).ToImmutableArray();
+        var stored = changes.Where(change => !copy.Reflects(change))
+            .Select(change => change with { Index = revision })
+            .ToImmutableArray();
         await watched.FetchSchemasAsync(source, stored, stop).ConfigureAwait(false);
         var decoded = watched.Decode(stored).ToList();
         foreach (var (change, row) in stored.Zip(decoded))

@@ -49,7 +49,7 @@ internal sealed class WatchedTable<TKey, TRow>
     {
         var histories = changes.Select(static change => change.Schemas).OfType<byte[]>().Distinct();
         var all = histories.Select(static bytes => SchemaHistory.Decode(bytes)).Append(_declared);
-        return [.. all.SelectMany(static history => history.Schemas).Select(static one => one.Id).Except(_schemas.Keys)];
+        return [.. all.SelectMany(static history => history.Schemas).Select(static schema => schema.Id).Except(_schemas.Keys)];
     }
 
     /// <summary>Adds the group's result for <see cref="EffectFormat.WriteSchemaQuery"/>.</summary>
@@ -127,7 +127,8 @@ internal sealed class WatchedTable<TKey, TRow>
     }
 
     private List<(int Version, TypeSchema Type)> Resolve(SchemaHistory history) =>
-        [.. history.Schemas.Where(one => _schemas[one.Id] is not null).Select(one => (one.Version, _schemas[one.Id]!))];
+        [.. history.Schemas.Where(schema => _schemas[schema.Id] is not null)
+            .Select(schema => (schema.Version, _schemas[schema.Id]!))];
 
     private void Require<T>(string? conflict)
     {

@@ -23,7 +23,7 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
     {
         // Only the table's declaration has the names of a tuple's elements.
         var own = local?.Keys == table.Keys ? local.Schemas.Declared.Entries[0].Type : Own;
-        var written = stored.Select(static one => one.Type);
+        var written = stored.Select(static entry => entry.Type);
         return DeclaredSchemas.ComparePart(SchemaRows.KeyPart, own, written, SchemaUse.Read, Remedy).For(hasServed: false);
     }
 
@@ -36,8 +36,10 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
     {
         if (local is null)
         {
-            var known = stored.Concat(declared.ExceptBy(stored.Select(static one => one.Version), static one => one.Version));
-            return FindConflictWithoutMigrations(version, known.ToLookup(static one => one.Version, static one => one.Type));
+            var known = stored.Concat(
+                declared.ExceptBy(stored.Select(static entry => entry.Version), static entry => entry.Version));
+            return FindConflictWithoutMigrations(
+                version, known.ToLookup(static entry => entry.Version, static entry => entry.Type));
         }
 
         if (local.Schemas.Declared.Find(version) is not { } schema)
@@ -45,7 +47,7 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
             return $"it has passed migration {version}, which this release lacks; upgrade this process";
         }
 
-        var written = stored.Where(one => one.Version == version).Select(static one => one.Type);
+        var written = stored.Where(entry => entry.Version == version).Select(static entry => entry.Type);
         return Compare(schema, written, SchemaUse.Read)
             ?? Compare(Own, [local.Schemas.Declared.Entries[^1].Type], SchemaUse.ReadAllProperties);
     }

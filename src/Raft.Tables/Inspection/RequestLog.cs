@@ -12,13 +12,13 @@ internal readonly record struct RequestSample(string Type, bool IsQuery, TimeSpa
 internal readonly record struct RequestSummary(
     string Type, long Count, long Failures, long Rows, double TotalSeconds, double MaxSeconds)
 {
-    public static RequestSummary Add(RequestSummary one, RequestSummary other) => new(
-        other.Type,
-        one.Count + other.Count,
-        one.Failures + other.Failures,
-        one.Rows + other.Rows,
-        one.TotalSeconds + other.TotalSeconds,
-        Math.Max(one.MaxSeconds, other.MaxSeconds));
+    public static RequestSummary Add(RequestSummary first, RequestSummary second) => new(
+        second.Type,
+        first.Count + second.Count,
+        first.Failures + second.Failures,
+        first.Rows + second.Rows,
+        first.TotalSeconds + second.TotalSeconds,
+        Math.Max(first.MaxSeconds, second.MaxSeconds));
 }
 
 /// <summary>Reports the cost of each type of request to the metrics, the log and the dashboard.</summary>

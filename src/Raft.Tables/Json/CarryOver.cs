@@ -55,8 +55,8 @@ internal static class CarryOver
                       select after.Find(property.Name) is { IsStored: true } other ? IsSame(before, other) : false;
         return answers.Distinct().ToList() is [var answer] ? answer : null;
 
-        bool? IsSame(SchemaMember one, SchemaMember other) =>
-            one.Type.Id == other.Type.Id && !successor.Shape.Properties.ContainsKey(property.Name) ? true : null;
+        bool? IsSame(SchemaMember left, SchemaMember right) =>
+            left.Type.Id == right.Type.Id && !successor.Shape.Properties.ContainsKey(property.Name) ? true : null;
 
         static TypeSchema? TypeOf(RowNode node, TypeSchema hierarchy) =>
             node.Discriminator is null ? hierarchy : hierarchy.Find($"({node.Discriminator})")?.Type;

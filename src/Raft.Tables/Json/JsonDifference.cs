@@ -7,8 +7,8 @@ namespace Raft.Tables.Json;
 internal static class JsonDifference
 {
     /// <summary>Returns the path of a property that differs, or <c>$</c> for the whole value; null if none does.</summary>
-    public static string? Find(byte[] one, byte[] other) =>
-        one.AsSpan().SequenceEqual(other) ? null : Find(JsonNode.Parse(one), JsonNode.Parse(other), path: null);
+    public static string? Find(byte[] left, byte[] right) =>
+        left.AsSpan().SequenceEqual(right) ? null : Find(JsonNode.Parse(left), JsonNode.Parse(right), path: null);
 
     /// <summary>Returns the path of a stored value that reading has changed, outside of converters; null if none.</summary>
     /// <param name="stored">The stored value.</param>
@@ -46,11 +46,11 @@ internal static class JsonDifference
             ? node.Children.Select(static child => child.Identity)
             : [];
 
-    private static string? Find(JsonNode? one, JsonNode? other, string? path)
+    private static string? Find(JsonNode? left, JsonNode? right, string? path)
     {
-        if (one is not JsonObject first || other is not JsonObject second)
+        if (left is not JsonObject first || right is not JsonObject second)
         {
-            return JsonNode.DeepEquals(one, other) ? null : path ?? "$";
+            return JsonNode.DeepEquals(left, right) ? null : path ?? "$";
         }
 
         return first.Concat(second)

@@ -4,25 +4,25 @@ namespace Raft.Tables.Json;
 internal static class JsonStructure
 {
     /// <summary>Returns whether two values have the same properties at the same positions. In doubt, it returns false.</summary>
-    public static bool DifferOnlyInScalars(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
+    public static bool DifferOnlyInScalars(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
         // The values of these properties are names, or decide which properties an object has.
-        if (one.IndexOf("\"$type\""u8) >= 0 || one.IndexOf("\"@nulls\""u8) >= 0)
+        if (left.IndexOf("\"$type\""u8) >= 0 || left.IndexOf("\"@nulls\""u8) >= 0)
         {
             return false;
         }
 
-        while (!one.IsEmpty && !other.IsEmpty)
+        while (!left.IsEmpty && !right.IsEmpty)
         {
-            var token = Take(ref one);
-            var otherToken = Take(ref other);
-            if (!token.SequenceEqual(otherToken) && !(IsScalar(token, one) && IsScalar(otherToken, other)))
+            var token = Take(ref left);
+            var otherToken = Take(ref right);
+            if (!token.SequenceEqual(otherToken) && !(IsScalar(token, left) && IsScalar(otherToken, right)))
             {
                 return false;
             }
         }
 
-        return one.IsEmpty && other.IsEmpty;
+        return left.IsEmpty && right.IsEmpty;
     }
 
     private static bool IsScalar(ReadOnlySpan<byte> token, ReadOnlySpan<byte> rest) =>

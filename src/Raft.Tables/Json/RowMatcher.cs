@@ -36,7 +36,7 @@ internal sealed class RowMatcher
 
         var before = stored.IsSequence ? ExceptOrigins(stored.Children, written.Children) : stored.Children;
         var after = Array.FindAll(written.Children, child => FindOrigin(child) is null);
-        var predecessors = Pair(before, after, stored.IsSequence).ToDictionary(one => one.Written, one => one.Stored);
+        var predecessors = Pair(before, after, stored.IsSequence).ToDictionary(pair => pair.Written, pair => pair.Stored);
         var hasNewItem = stored.IsSequence && after.Any(item => item.Json is not null && !predecessors.ContainsKey(item));
         var unclear = hasNewItem ? before.Except(predecessors.Values).SelectMany(static item => item.SelfAndDescendants()) : [];
         return written.Children.SelectMany(child => Match(predecessors.GetValueOrDefault(child), child))
@@ -61,8 +61,8 @@ internal sealed class RowMatcher
             .SelectMany(equal => equal.Zip(after[equal.Key]));
     }
 
-    private static bool HasMore(ILookup<string, RowNode> one, ILookup<string, RowNode> other) =>
-        one.Any(equal => equal.Count() > other[equal.Key].Count());
+    private static bool HasMore(ILookup<string, RowNode> left, ILookup<string, RowNode> right) =>
+        left.Any(equal => equal.Count() > right[equal.Key].Count());
 
     /// <summary>Returns whether items that are equal for this release can be matched in their order.</summary>
     private static bool IsUnambiguous(IEnumerable<RowNode> before, IEnumerable<RowNode> after, bool isInPlace) =>

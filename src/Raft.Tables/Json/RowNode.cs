@@ -100,7 +100,7 @@ internal sealed class RowNode
     }
 
     private object? GetProperty(object owner, string name) =>
-        _contract.GetTypeInfo(owner.GetType()).Properties.FirstOrDefault(one => one.Name == name)?.Get?.Invoke(owner);
+        _contract.GetTypeInfo(owner.GetType()).Properties.FirstOrDefault(property => property.Name == name)?.Get?.Invoke(owner);
 
     private IEnumerable<RowNode> ReadChildren() => (Shape.Kind, Json) switch
     {

@@ -39,7 +39,7 @@ internal sealed class CompositeKey : KeyCodec
 
     /// <summary>Whether this is a source generator's typed ID, whose other fields only record that it was validated.</summary>
     public bool IsGeneratedId => _parts.Length == 1 && Type.GetConstructors(Instance).Append<MemberInfo>(Type)
-        .Any(static one => one.IsDefined(typeof(GeneratedCodeAttribute)));
+        .Any(static member => member.IsDefined(typeof(GeneratedCodeAttribute)));
 
     /// <summary>Returns the codec of a type; null if it has no such constructor, or no equality of its own.</summary>
     /// <exception cref="NotSupportedException">The type's equality or order may differ from that of its parts.</exception>
@@ -185,10 +185,10 @@ internal sealed class CompositeKey : KeyCodec
             .Take(1)
             .Select(value => (Position: position, Value: value))).ToList();
         return CreateValid(
-            from one in changes
-            from other in changes
-            where one.Position < other.Position
-            select Replace(Replace(origin, one.Position, one.Value), other.Position, other.Value));
+            from first in changes
+            from second in changes
+            where first.Position < second.Position
+            select Replace(Replace(origin, first.Position, first.Value), second.Position, second.Value));
     }
 
     /// <summary>Describes data that the parts lack, so that two keys could share a row; null if there is none.</summary>

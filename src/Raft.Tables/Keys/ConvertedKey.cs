@@ -30,12 +30,13 @@ internal sealed class ConvertedKey : KeyCodec
     public static ConvertedKey? Find(Type type, Func<Type, KeyCodec> codecOf)
     {
         var found = AppDomain.CurrentDomain.GetAssemblies()
-            .Where(static one => !one.IsDynamic && Array.Exists(one.GetReferencedAssemblies(), name => name.Name == Library))
+            .Where(static assembly => !assembly.IsDynamic
+                && Array.Exists(assembly.GetReferencedAssemblies(), name => name.Name == Library))
             .SelectMany(static assembly => assembly.GetCustomAttributes<KeyConverterAttribute>())
             .Select(static attribute => attribute.Converter)
             .Distinct()
             .SelectMany(ContractsOf, static (converter, contract) => (Converter: converter, Contract: contract))
-            .Where(one => one.Contract.GenericTypeArguments[0] == type)
+            .Where(pair => pair.Contract.GenericTypeArguments[0] == type)
             .ToList();
         if (found is not [var (converter, contract)])
         {
@@ -82,7 +83,7 @@ internal sealed class ConvertedKey : KeyCodec
     {
         var contracts = Array.FindAll(
             converter.GetInterfaces(),
-            static one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IKeyConverter<,>));
+            static contract => contract.IsGenericType && contract.GetGenericTypeDefinition() == typeof(IKeyConverter<,>));
         return contracts.Length > 0 ? contracts : throw new NotSupportedException(
             $"[KeyConverter(typeof({converter}))] is invalid; name a class that implements IKeyConverter<TKey, TStored>");
     }

@@ -53,6 +53,6 @@ internal static class KeyPrefixes
         key is CompositeKey { IsTuple: true } tuple ? tuple.Parts.SelectMany(Flatten) : [key];
 
     // The literal 7 is an int, also where a long is meant.
-    private static bool IsSameType(KeyCodec one, KeyCodec other) =>
-        one.Type == other.Type || (ScalarSchemas.IsInteger(one.Type) && ScalarSchemas.IsInteger(other.Type));
+    private static bool IsSameType(KeyCodec left, KeyCodec right) =>
+        left.Type == right.Type || (ScalarSchemas.IsInteger(left.Type) && ScalarSchemas.IsInteger(right.Type));
 }

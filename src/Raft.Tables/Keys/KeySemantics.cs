@@ -41,17 +41,17 @@ internal static class KeySemantics
 
         var equality = (IEqualityComparer)DefaultOf(typeof(EqualityComparer<>), codec.Type);
         var order = HasOwnOrder(codec) ? (IComparer)DefaultOf(typeof(Comparer<>), codec.Type) : null;
-        foreach (var (one, other) in samples.SelectMany(_ => samples, static (one, other) => (one, other)))
+        foreach (var (left, right) in samples.SelectMany(_ => samples, static (left, right) => (left, right)))
         {
-            var storedOrder = Math.Sign(one.Bytes.AsSpan().SequenceCompareTo(other.Bytes));
-            if (equality.Equals(one.Key, other.Key) != (storedOrder == 0))
+            var storedOrder = Math.Sign(left.Bytes.AsSpan().SequenceCompareTo(right.Bytes));
+            if (equality.Equals(left.Key, right.Key) != (storedOrder == 0))
             {
-                return $"'{one.Key}' and '{other.Key}' would be {(storedOrder == 0 ? "one row" : "two rows")}, despite Equals";
+                return $"'{left.Key}' and '{right.Key}' would be {(storedOrder == 0 ? "one row" : "two rows")}, despite Equals";
             }
 
-            if (order is not null && Math.Sign(order.Compare(one.Key, other.Key)) != storedOrder)
+            if (order is not null && Math.Sign(order.Compare(left.Key, right.Key)) != storedOrder)
             {
-                return $"'{one.Key}' and '{other.Key}' would sort contrary to its CompareTo";
+                return $"'{left.Key}' and '{right.Key}' would sort contrary to its CompareTo";
             }
         }
 

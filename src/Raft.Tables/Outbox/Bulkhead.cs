@@ -33,11 +33,11 @@ internal sealed class Bulkhead(OutboxSettings policy)
     private static readonly QueueKind[] Kinds = Enum.GetValues<QueueKind>();
 
     private static readonly Comparer<DeliveryAttempt> ByArrival =
-        Comparer<DeliveryAttempt>.Create(static (one, other) => one.Arrival.CompareTo(other.Arrival));
+        Comparer<DeliveryAttempt>.Create(static (left, right) => left.Arrival.CompareTo(right.Arrival));
 
     // A message that has just had its first failure is the most likely to succeed.
     private static readonly Comparer<DeliveryAttempt> ByFewestAttempts = Comparer<DeliveryAttempt>.Create(
-        static (one, other) => (one.Number, -one.Arrival).CompareTo((other.Number, -other.Arrival)));
+        static (left, right) => (left.Number, -left.Arrival).CompareTo((right.Number, -right.Arrival)));
 
     private readonly WaitQueue[] _queues = [new(ByArrival), new(ByArrival), new(ByArrival), new(ByFewestAttempts)];
     private HashSet<string> _healthyKeys = [];

@@ -152,7 +152,8 @@ public sealed class OutboxHandlers
     private OutboxHandlers AddHandler<T>(
         Func<OutboxMessage<T>, OutboxDelivery, CancellationToken, Task> runAsync, OutboxHandlerOptions? options)
     {
-        if (_handlers.FirstOrDefault(static one => one.Type.IsAssignableTo(typeof(T)) || one.Type.IsAssignableFrom(typeof(T)))
+        if (_handlers.FirstOrDefault(
+            static handler => handler.Type.IsAssignableTo(typeof(T)) || handler.Type.IsAssignableFrom(typeof(T)))
             is { } other)
         {
             throw new ArgumentException(

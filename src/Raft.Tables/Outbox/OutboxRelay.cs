@@ -59,7 +59,8 @@ internal sealed class OutboxRelay
     }
 
     /// <summary>Whether the relay is stopped, or all its attempts have ended and their outcomes are applied.</summary>
-    public bool IsIdle => _seenIndex is null || (_outcomes.IsEmpty && _bulkheads.Values.All(static one => one.Running == 0));
+    public bool IsIdle =>
+        _seenIndex is null || (_outcomes.IsEmpty && _bulkheads.Values.All(static bulkhead => bulkhead.Running == 0));
 
     private bool MayStart => !_isDraining && !_replica.Settings.Outbox.Paused && _target.IsRunning();
 
@@ -134,7 +135,8 @@ internal sealed class OutboxRelay
         Invariant.Require(_bulkheads.Values.Sum(static bulkhead => bulkhead.Running) == _runner.Running);
     }
 
-    private List<DeliveryAttempt> GetRunning() => [.. _attempts.Values.Where(static one => one.State == AttemptState.Running)];
+    private List<DeliveryAttempt> GetRunning() =>
+        [.. _attempts.Values.Where(static attempt => attempt.State == AttemptState.Running)];
 
     private void Follow(long lastApplied)
     {

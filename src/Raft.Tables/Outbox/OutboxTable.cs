@@ -62,8 +62,8 @@ internal sealed class OutboxTable
 {
     private const long OverheadBytes = 256;
 
-    private static readonly Comparer<OutboxId> BySendOrder = Comparer<OutboxId>.Create(static (one, other) =>
-        (one.Number, one.Position, one.Timestamp).CompareTo((other.Number, other.Position, other.Timestamp)));
+    private static readonly Comparer<OutboxId> BySendOrder = Comparer<OutboxId>.Create(static (left, right) =>
+        (left.Number, left.Position, left.Timestamp).CompareTo((right.Number, right.Position, right.Timestamp)));
 
     private readonly Dictionary<OutboxId, LinkedListNode<QueuedMessage>> _byId = [];
     private readonly Dictionary<string, LinkedList<QueuedMessage>> _byKey = new(StringComparer.Ordinal);

@@ -211,7 +211,8 @@ internal sealed class QueryScheduler(
         {
             case QueryOutcome.Responded { Response: ReadTimedOut timeout }:
                 query.Respond(timeout, replica.Self);
-                typed.Requests.LogExpiredQuery(query.Queue.Type, _background.Select(static one => one.Current.Query.Queue.Type));
+                typed.Requests.LogExpiredQuery(
+                    query.Queue.Type, _background.Select(static running => running.Current.Query.Queue.Type));
                 break;
             case QueryOutcome.Responded responded:
                 query.Respond(responded.Response, replica.Self);

@@ -122,7 +122,7 @@ internal readonly struct Backfill(StateSchema schema, DataCheck check, SchemaLev
     }
 
     private IEnumerable<ulong> ListIndexes() =>
-        schema.Tables.SelectMany(static table => table.Indexes, static (_, one) => one.Id);
+        schema.Tables.SelectMany(static table => table.Indexes, static (_, index) => index.Id);
 
     /// <summary>
     /// Returns the stamp that this server must store with its next write. Returns the same instance if nothing has to change.

@@ -30,8 +30,8 @@ internal sealed class CheckedView : ILocalIndexes, IDisposable
         _unchecked = [.. tables.Append(null).Where(table => !check.IsChecked(table)).Select(static table => table?.Name)];
         var indexes = tables.SelectMany(static table => table.Indexes, static (table, index) => (table, index));
         _indexes = indexes.ToImmutableDictionary(
-            static one => one.index.Id,
-            one => (check.FindDelay(one.table, one.index), check.FindMissingRow(one.table, one.index)));
+            static pair => pair.index.Id,
+            pair => (check.FindDelay(pair.table, pair.index), check.FindMissingRow(pair.table, pair.index)));
     }
 
     public IRowReader Rows => _corrections is null ? _store : _corrections;

@@ -60,7 +60,7 @@ internal static class RowKeys
     public static ReadOnlySpan<byte> Root => [(byte)RowKind.Root];
 
     public static Comparer<ReadOnlyMemory<byte>> Order { get; } =
-        Comparer<ReadOnlyMemory<byte>>.Create(static (one, other) => one.Span.SequenceCompareTo(other.Span));
+        Comparer<ReadOnlyMemory<byte>>.Create(static (left, right) => left.Span.SequenceCompareTo(right.Span));
 
     public static RowKind KindOf(ReadOnlySpan<byte> key) => key.IsEmpty ? default : (RowKind)key[0];
 

@@ -35,7 +35,7 @@ internal sealed record SchemaCatalog
 
     /// <summary>Returns the union of some catalogs.</summary>
     public static SchemaCatalog Merge(params IEnumerable<SchemaCatalog> catalogs) =>
-        new(catalogs.SelectMany(static one => one.Entries));
+        new(catalogs.SelectMany(static catalog => catalog.Entries));
 
     public static SchemaCatalog Decode(ReadOnlyMemory<byte> bytes)
     {

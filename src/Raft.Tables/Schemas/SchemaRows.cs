@@ -76,7 +76,8 @@ internal static class SchemaRows
             if (kind != RowKind.Catalog)
             {
                 var history = SchemaHistory.Decode(row.Value);
-                entries.AddRange(history.Schemas.Select(one => new SchemaEntry(kind, name, one.Version, Read(rows, one.Id))));
+                entries.AddRange(
+                    history.Schemas.Select(schema => new SchemaEntry(kind, name, schema.Version, Read(rows, schema.Id))));
             }
         }
 

@@ -24,10 +24,10 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     {
         var ofType = 0;
         var hasHung = false;
-        foreach (var one in _hanging)
+        foreach (var handler in _hanging)
         {
-            hasHung |= run.TimerName is not null && (one.Timer, one.Command) == (run.TimerName, run.Name);
-            ofType += one.Command == run.Name ? 1 : 0;
+            hasHung |= run.TimerName is not null && (handler.Timer, handler.Command) == (run.TimerName, run.Name);
+            ofType += handler.Command == run.Name ? 1 : 0;
         }
 
         // One run that never returns must not end a timer, but its retries must not use up the threads of its whole type.
@@ -74,7 +74,7 @@ internal sealed class HandlerFaults(ReplicaContext replica)
     /// <summary>Forgets the abandoned handlers that have returned after all.</summary>
     public void CheckHanging()
     {
-        _hanging.RemoveAll(static one => !one.Watch.IsHanging);
+        _hanging.RemoveAll(static handler => !handler.Watch.IsHanging);
         if (_hanging.Count > 0)
         {
             replica.Timers.StartSingleTimer(TypedTick.CheckHandlers, TypedTick.CheckHandlers, CheckInterval);
@@ -109,7 +109,7 @@ internal sealed class HandlerFaults(ReplicaContext replica)
                 + $"keeps trying; fix the code or the row: {_maintenanceFailure}";
         }
 
-        List<string> types = [.. _hanging.Select(static one => one.Command), .. _hangingQueries];
+        List<string> types = [.. _hanging.Select(static handler => handler.Command), .. _hangingQueries];
         if (types.Count > 0)
         {
             var names = string.Join(", ", types.Distinct());

@@ -69,7 +69,7 @@ internal sealed class DeclaredSchemas(RowType type, KeyCodec? keys, ImmutableArr
     /// <summary>Compares this release with the schemas of those that have led, in their order.</summary>
     public SchemaVerdict Compare(IEnumerable<(int Version, TypeSchema Type)> stored)
     {
-        var verdict = stored.GroupBy(static one => one.Version, static one => one.Type)
+        var verdict = stored.GroupBy(static schema => schema.Version, static schema => schema.Type)
             .Select(schemas => Compare(schemas.Key, schemas))
             .Aggregate(default(SchemaVerdict), SchemaVerdict.Combine);
         return new SchemaVerdict(Explain(verdict.Conflict), Explain(verdict.Doubt));
@@ -85,7 +85,7 @@ internal sealed class DeclaredSchemas(RowType type, KeyCodec? keys, ImmutableArr
         IEnumerable<(int Version, TypeSchema Type)> stored, Func<int, TypeSchema?> findOwn)
     {
         var defaults = ImmutableDictionary<int, StoredDefaults>.Empty;
-        foreach (var schemas in stored.GroupBy(static one => one.Version, static one => one.Type))
+        foreach (var schemas in stored.GroupBy(static schema => schema.Version, static schema => schema.Type))
         {
             if (findOwn(schemas.Key) is { } own && StoredDefaults.Create(own, [.. schemas]) is { } found)
             {

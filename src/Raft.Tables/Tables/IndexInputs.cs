@@ -44,7 +44,7 @@ internal sealed class IndexInputs
 
     /// <summary>The model of such a class omits its subclasses, but the row may be one, with overrides that can change.</summary>
     private static bool IsConcreteBaseClass(Type type) => type is { IsSealed: false, IsAbstract: false }
-        && ValueModel.LoadableTypesOf(type.Assembly).Any(one => one.IsSubclassOf(type));
+        && ValueModel.LoadableTypesOf(type.Assembly).Any(candidate => candidate.IsSubclassOf(type));
 
     private bool TryAddReadsOf(MethodBase method, HashSet<MethodBase> visited)
     {

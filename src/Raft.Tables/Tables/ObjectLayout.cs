@@ -31,17 +31,19 @@ internal sealed class ObjectLayout
     {
         _type = type;
         var levels = IsLeaf(type) ? [] : ValueModel.LevelsOf(type).Where(static level => level != typeof(object)).ToList();
-        _fields = [.. levels.SelectMany(static one => one.GetFields(Declared)).Where(static one => !ValueModel.IsNotStored(one))];
-        _references = Array.FindAll(_fields, static one => MayHoldObjects(one.FieldType));
-        _mutableFields = Array.FindAll(_fields, static one => !one.IsInitOnly);
+        _fields =
+            [.. levels.SelectMany(static level => level.GetFields(Declared))
+                .Where(static field => !ValueModel.IsNotStored(field))];
+        _references = Array.FindAll(_fields, static field => MayHoldObjects(field.FieldType));
+        _mutableFields = Array.FindAll(_fields, static field => !field.IsInitOnly);
 
-        Type[] parts = type.IsArray ? [type.GetElementType()!] : [.. _fields.Select(static one => one.FieldType)];
+        Type[] parts = type.IsArray ? [type.GetElementType()!] : [.. _fields.Select(static field => field.FieldType)];
         _hasReferences = Array.Exists(parts, MayHoldObjects);
         _isOpaque = type.IsVariableBoundArray
             || type.IsDefined(typeof(InlineArrayAttribute)) || type.IsDefined(typeof(UnsafeValueTypeAttribute))
             || levels.Exists(static level => level.GetMember("Finalize", Declared) is not [])
-            || Array.Exists(parts, static one => one.IsPointer || one.IsFunctionPointer)
-            || Array.Exists(parts, static one => one.IsValueType && Of(one)._isOpaque);
+            || Array.Exists(parts, static part => part.IsPointer || part.IsFunctionPointer)
+            || Array.Exists(parts, static part => part.IsValueType && Of(part)._isOpaque);
     }
 
     /// <summary>Returns the position of the first object whose value differs from the remembered one, or else the end.</summary>
@@ -99,7 +101,7 @@ internal sealed class ObjectLayout
     };
 
     private static Expression AreIdentical(Expression left, Expression right, IEnumerable<FieldInfo> fields) => fields
-        .Select(one => AreIdentical(Expression.Field(left, one), Expression.Field(right, one)))
+        .Select(field => AreIdentical(Expression.Field(left, field), Expression.Field(right, field)))
         .Aggregate<Expression, Expression>(Expression.Constant(true), Expression.AndAlso);
 
     private static MethodCallExpression BitsOf(Expression number) => Expression.Call(

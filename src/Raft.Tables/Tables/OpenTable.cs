@@ -206,7 +206,7 @@ internal sealed class OpenTable
             return;
         }
 
-        if (Array.Find(_changes, one => one.Index == index) is not { } changes)
+        if (Array.Find(_changes, candidate => candidate.Index == index) is not { } changes)
         {
             changes = new ChangeTracker(index, _tracked.Values, Definition.Rows.Codec.IsImmutable);
             _changes = [.. _changes, changes];

@@ -43,7 +43,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     public void Add(RowMigration migration)
     {
         _migrations.Add(migration);
-        _migrations.Sort(static (one, other) => one.Version.CompareTo(other.Version));
+        _migrations.Sort(static (left, right) => left.Version.CompareTo(right.Version));
     }
 
     /// <exception cref="NotSupportedException">A type cannot be stored, or the migrations do not lead to the last.</exception>

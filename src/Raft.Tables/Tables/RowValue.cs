@@ -41,9 +41,9 @@ internal readonly record struct RowValue(int Version, ReadOnlyMemory<byte>[] Ind
 
     public static bool Contains(ReadOnlyMemory<byte>[] keys, ReadOnlySpan<byte> key)
     {
-        foreach (var one in keys)
+        foreach (var candidate in keys)
         {
-            if (one.Span.SequenceEqual(key))
+            if (candidate.Span.SequenceEqual(key))
             {
                 return true;
             }

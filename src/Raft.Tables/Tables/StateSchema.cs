@@ -95,8 +95,10 @@ internal sealed class StateSchema
     /// <summary>Identifies some code together with these declarations, which a setting may choose within one assembly.</summary>
     public ulong IdentifyBuild(string code)
     {
-        var indexes = Tables.SelectMany(static table => table.Indexes, static (_, one) => (one.Id, one.SourceHash, one.IsUnique));
-        var migrations = RowTypes.SelectMany(static type => type.Migrations, static (_, one) => (one.Functions, one.IsLossy));
+        var indexes = Tables.SelectMany(
+            static table => table.Indexes, static (_, index) => (index.Id, index.SourceHash, index.IsUnique));
+        var migrations = RowTypes.SelectMany(
+            static type => type.Migrations, static (_, migration) => (migration.Functions, migration.IsLossy));
         var text = $"{code} {Catalog.Id} {string.Concat(indexes)} {string.Concat(migrations)}";
         return Capabilities.Hash(Encoding.UTF8.GetBytes(text));
     }
@@ -117,7 +119,10 @@ internal sealed class StateSchema
         }
 
         // A number that the group has already passed would begin at once, while old servers still run.
-        var numbers = RowTypes.SelectMany(static type => type.Migrations).Select(static one => one.Version).Order().ToList();
+        var numbers = RowTypes.SelectMany(static type => type.Migrations)
+            .Select(static migration => migration.Version)
+            .Order()
+            .ToList();
         if (!numbers.SequenceEqual(Enumerable.Range(1, numbers.Count)))
         {
             throw new NotSupportedException(
@@ -240,7 +245,7 @@ internal sealed class StateSchema
     }
 
     private static bool HasOnlyTables(object state) =>
-        ValueModel.Of(state.GetType()).Fields is [_, ..] fields && Array.TrueForAll(fields, static one => one.IsTable);
+        ValueModel.Of(state.GetType()).Fields is [_, ..] fields && Array.TrueForAll(fields, static field => field.IsTable);
 
     private void AddTable(
         string name, FieldInfo? field, object? initial, Func<Transaction> current, ImmutableArray<string> tupleNames)

@@ -82,15 +82,15 @@ internal sealed class StoredSchemas(DeclaredSchemas declared, byte[] prefix)
     private Comparison Compare(IRowReader rows, byte[] bytes)
     {
         var history = SchemaHistory.Decode(bytes);
-        var stored = history.Schemas.Select(one => (one.Version, Type: SchemaRows.Read(rows, one.Id))).ToList();
-        var versions = stored.ToLookup(static one => one.Version);
+        var stored = history.Schemas.Select(schema => (schema.Version, Type: SchemaRows.Read(rows, schema.Id))).ToList();
+        var versions = stored.ToLookup(static schema => schema.Version);
         return new Comparison(bytes, history, [.. versions.Select(static schemas => schemas.Key)], declared.Compare(stored))
         {
             Defaults = DeclaredSchemas.FindDefaults(stored, declared.Find),
             IsRecorded = versions.All(schemas => IsOwn(schemas.Last())),
         };
 
-        bool IsOwn((int Version, TypeSchema Type) one) => declared.Find(one.Version)?.Id == one.Type.Id;
+        bool IsOwn((int Version, TypeSchema Type) schema) => declared.Find(schema.Version)?.Id == schema.Type.Id;
     }
 
     private sealed record Comparison(byte[] Bytes, SchemaHistory History, ImmutableArray<int> Versions, SchemaVerdict Verdict)

@@ -51,7 +51,7 @@ internal sealed class TimerClaims(ReplicaContext replica, Func<TimerTable> getTi
     public List<Apply> Plan(List<Apply> firings, long logTime, bool mayClaim)
     {
         // The leadership is about to end, so no new claim may be made. Timers fire only if none of them needs a claim.
-        if (!mayClaim && (_claims.Count < ClaimsPerTerm || firings.Exists(one => Find(one)?.Timer.Record.Unfinished > 0)))
+        if (!mayClaim && (_claims.Count < ClaimsPerTerm || firings.Exists(firing => Find(firing)?.Timer.Record.Unfinished > 0)))
         {
             return [];
         }
@@ -74,10 +74,10 @@ internal sealed class TimerClaims(ReplicaContext replica, Func<TimerTable> getTi
             return [suspect.IsClaimed ? suspect.Firing : ClaimSuspect(suspect)];
         }
 
-        var ordinary = due.TakeWhile(static one => one.Interruptions == 0).ToList();
+        var ordinary = due.TakeWhile(static timer => timer.Interruptions == 0).ToList();
         return _claims.Count < ClaimsPerTerm && ordinary is [{ IsClaimed: false }, ..]
-            ? [.. ordinary.TakeWhile(static one => !one.IsClaimed).Select(Claim)]
-            : ordinary.ConvertAll(static one => one.Firing);
+            ? [.. ordinary.TakeWhile(static timer => !timer.IsClaimed).Select(Claim)]
+            : ordinary.ConvertAll(static timer => timer.Firing);
     }
 
     private static Apply ToCommand(DueTimer due, AttemptRecord record, EffectAction action = EffectAction.Record)
@@ -121,15 +121,15 @@ internal sealed class TimerClaims(ReplicaContext replica, Func<TimerTable> getTi
             .Select(static fatal => fatal.Key)
             .ToList();
         var commands = new List<Apply>();
-        foreach (var one in due)
+        foreach (var dueTimer in due)
         {
-            if (one.Interruptions >= AttemptRecord.MaxUnfinished)
+            if (dueTimer.Interruptions >= AttemptRecord.MaxUnfinished)
             {
-                commands.Add(Park(one));
+                commands.Add(Park(dueTimer));
             }
-            else if (heldTypes.Count > 0 && heldTypes.Contains(one.Timer.Type))
+            else if (heldTypes.Count > 0 && heldTypes.Contains(dueTimer.Timer.Type))
             {
-                commands.Add(ToCommand(one, one.Timer.Record, EffectAction.Postpone));
+                commands.Add(ToCommand(dueTimer, dueTimer.Timer.Record, EffectAction.Postpone));
             }
         }
 

@@ -54,8 +54,8 @@ internal sealed record PendingTimer(TimerId Id, string Name, long Due, bool IsWa
 /// </summary>
 internal sealed class TimerTable : ITimerQueue
 {
-    private static readonly Comparer<PendingTimer> ByDueTime = Comparer<PendingTimer>.Create(static (one, other) =>
-        (one.Due, one.Id.Number, one.Id.Position).CompareTo((other.Due, other.Id.Number, other.Id.Position)));
+    private static readonly Comparer<PendingTimer> ByDueTime = Comparer<PendingTimer>.Create(static (left, right) =>
+        (left.Due, left.Id.Number, left.Id.Position).CompareTo((right.Due, right.Id.Number, right.Id.Position)));
 
     private readonly Dictionary<string, PendingTimer> _byName = new(StringComparer.Ordinal);
     private readonly SortedSet<PendingTimer> _byLogTime = new(ByDueTime);
@@ -142,8 +142,8 @@ internal sealed class TimerTable : ITimerQueue
         static PendingTimer? Next(IEnumerator<PendingTimer> timers) => timers.MoveNext() ? timers.Current : null;
     }
 
-    private static PendingTimer? Earlier(PendingTimer? one, PendingTimer? other, long clockOffset) =>
-        one is null || other?.DueInLogTime(clockOffset) < one.DueInLogTime(clockOffset) ? other : one;
+    private static PendingTimer? Earlier(PendingTimer? first, PendingTimer? second, long clockOffset) =>
+        first is null || second?.DueInLogTime(clockOffset) < first.DueInLogTime(clockOffset) ? second : first;
 
     private SortedSet<PendingTimer> QueueOf(PendingTimer timer) => timer switch
     {

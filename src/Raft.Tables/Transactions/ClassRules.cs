@@ -87,6 +87,7 @@ internal static class ClassRules
             ? definition != typeof(ReadOnlyMemory<>)
             : type.IsAssignableTo(typeof(ICollection)) || type.GetInterfaces().Append(type).Any(IsGenericCollection);
 
-        static bool IsGenericCollection(Type one) => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(ICollection<>);
+        static bool IsGenericCollection(Type candidate) =>
+            candidate.IsGenericType && candidate.GetGenericTypeDefinition() == typeof(ICollection<>);
     }
 }

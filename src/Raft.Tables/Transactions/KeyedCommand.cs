@@ -79,14 +79,17 @@ internal sealed class KeyedCommand(OpenTransaction open, string key) : Applicati
     /// <summary>A migration may change what a row's properties mean, without changing their types.</summary>
     private int FindRowVersion(Type command)
     {
-        var migrated = Machine.Schema.RowTypes.Where(static one => one.LatestVersion > 0);
+        var migrated = Machine.Schema.RowTypes.Where(static rowType => rowType.LatestVersion > 0);
         var carried = Contracts.ResultsOf(command)
             .Where(TypedPayloads.IsObjectType)
             .Select(JsonContract.Payloads.ShapeOf)
             .SelectMany(static shape => shape.FindNested().Append(shape))
             .Select(static shape => shape.Type)
             .Where(static type => !JsonContract.IsFrameworkType(type));
-        return migrated.Where(one => carried.Contains(one.Type)).Select(static one => one.LatestVersion).DefaultIfEmpty().Max();
+        return migrated.Where(rowType => carried.Contains(rowType.Type))
+            .Select(static rowType => rowType.LatestVersion)
+            .DefaultIfEmpty()
+            .Max();
     }
 
     private void RequireSameCommand(IdempotencyRecord first, CommandFingerprint fingerprint)

@@ -57,15 +57,16 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         {
             if (results[position] != Reference.Results[position])
             {
-                var (one, other) = TextDifference.Between(Reference.Results[position], results[position]);
+                var (left, right) = TextDifference.Between(Reference.Results[position], results[position]);
                 return NondeterminismFailure(
                     $"At {CheckFailure.DescribeCommand(names.Value, position + 1)}",
-                    [$"returned {one} on one instance, {other} on the other"]);
+                    [$"returned {left} on one instance, {right} on the other"]);
             }
         }
 
         var differences = Reference.End.CompareWith(
-            end, subject.ComparesSnapshots, static (what, one, other) => $"{what}: {one} on one instance, {other} on the other");
+            end, subject.ComparesSnapshots,
+            static (what, left, right) => $"{what}: {left} on one instance, {right} on the other");
         return differences.Count == 0 ? null : NondeterminismFailure("After the last command", differences);
     }
 
@@ -79,13 +80,13 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
             var result = instance.Apply(index, commands[index - 1]);
             if (result != Reference.Results[index - 1])
             {
-                var (one, other) = TextDifference.Between(result, Reference.Results[index - 1]);
+                var (actual, expected) = TextDifference.Between(result, Reference.Results[index - 1]);
                 var location = $"At {CheckFailure.DescribeCommand(names.Value, index)}";
                 return restoredAt == 0
-                    ? NondeterminismFailure(location, [$"returned {one} on one instance, {other} on the other"])
+                    ? NondeterminismFailure(location, [$"returned {actual} on one instance, {expected} on the other"])
                     : IncompleteSnapshotFailure(
                         $"{location}, after restoring the snapshot of {CheckFailure.DescribeCommand(names.Value, restoredAt)}",
-                        [$"returned {one}, not {other}"]);
+                        [$"returned {actual}, not {expected}"]);
             }
 
             if (index == commands.Count || random.Next(commands.Count) < ExpectedSnapshots)

@@ -9,15 +9,15 @@ internal static class TextDifference
     /// <summary>
     /// Returns both strings in full if they are short, and otherwise an excerpt of each around the first difference.
     /// </summary>
-    public static (string One, string Other) Between(string one, string other)
+    public static (string One, string Other) Between(string left, string right)
     {
-        if (one.Length <= MaxLength && other.Length <= MaxLength)
+        if (left.Length <= MaxLength && right.Length <= MaxLength)
         {
-            return (one, other);
+            return (left, right);
         }
 
-        var commonLength = one.AsSpan().CommonPrefixLength(other);
-        return (Around(one, commonLength), Around(other, commonLength));
+        var commonLength = left.AsSpan().CommonPrefixLength(right);
+        return (Around(left, commonLength), Around(right, commonLength));
     }
 
     private static string Around(string text, int offset)
@@ -28,10 +28,10 @@ internal static class TextDifference
     }
 
     /// <summary>Describes the first offset at which two byte arrays differ, and the bytes there.</summary>
-    public static string Between(byte[] one, byte[] other)
+    public static string Between(byte[] left, byte[] right)
     {
-        var offset = one.AsSpan().CommonPrefixLength(other);
-        return $"differ at byte {offset} (of {one.Length} and of {other.Length}): {At(one, offset)}, and {At(other, offset)}";
+        var offset = left.AsSpan().CommonPrefixLength(right);
+        return $"differ at byte {offset} (of {left.Length} and of {right.Length}): {At(left, offset)}, and {At(right, offset)}";
 
         static string At(byte[] bytes, int offset) =>
             offset == bytes.Length ? "the end" : ValueFormatter.Format(bytes.AsSpan(offset, Math.Min(16, bytes.Length - offset)));

@@ -26,8 +26,9 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
     public async Task<List<string>> RunAsync(Stream backup, ObjectCodec codec, string name, CancellationToken cancellationToken)
     {
         var manifest = await BackupClient.VerifyWithAsync(codec, backup, cancellationToken).ConfigureAwait(false);
-        var group = manifest.Groups.FirstOrDefault(one => one.Name == name) ?? throw new InvalidDataException(
-            $"the backup has no group '{name}'; pass one of {string.Join(", ", manifest.Groups.Select(static one => one.Name))}");
+        var group = manifest.Groups.FirstOrDefault(listed => listed.Name == name) ?? throw new InvalidDataException(
+            $"the backup has no group '{name}'; pass one of "
+            + string.Join(", ", manifest.Groups.Select(static listed => listed.Name)));
         var needed = group.Part.Version;
         if (needed > factory().Validate().Schema.Version)
         {

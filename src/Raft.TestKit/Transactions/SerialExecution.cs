@@ -88,8 +88,8 @@ internal sealed class SerialExecution(Action<CheckFailure> report) : ITransactio
                 var held = KeepIfSameKind(rows.Seek(key, mode), key);
                 if (!(held?.Bytes ?? default).Span.SequenceEqual((read?.Bytes ?? default).Span))
                 {
-                    var (one, other) = TextDifference.Between(TableAudit.Describe(read), TableAudit.Describe(held));
-                    return $"the handler read {one}, but the state holds {other}";
+                    var (readText, heldText) = TextDifference.Between(TableAudit.Describe(read), TableAudit.Describe(held));
+                    return $"the handler read {readText}, but the state holds {heldText}";
                 }
             }
 

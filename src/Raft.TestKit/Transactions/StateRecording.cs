@@ -36,7 +36,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
     {
         var outcomes = commands.Select(Run).OfType<LoggedEvaluation>().ToList();
         var byType = outcomes.GroupBy(static outcome => outcome.Name);
-        var failing = byType.FirstOrDefault(static all => all.All(static one => one is FailedEvaluation));
+        var failing = byType.FirstOrDefault(static all => all.All(static outcome => outcome is FailedEvaluation));
         if (failing?.First() is FailedEvaluation failed)
         {
             throw new StateMachineCheckException(
@@ -108,7 +108,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
         RowKind.Root => ToSample(RowKind.Root, RowValue.Decode(row.Value)),
         RowKind.Timer => ToSample(RowKind.Timer, TimerRows.ReadTimer(row).Command),
         RowKind.Outbox => ToSample(RowKind.Outbox, MessageRows.ReadMessage(row).Payload),
-        RowKind.Table when machine.Schema.Tables.Find(one => row.KeySpan.StartsWith(one.Prefix)) is { } table =>
+        RowKind.Table when machine.Schema.Tables.Find(candidate => row.KeySpan.StartsWith(candidate.Prefix)) is { } table =>
             ToSample(RowKind.Table, RowValue.Decode(row.Value)) with { Table = table.Name },
         _ => null,
     };
@@ -141,7 +141,7 @@ internal sealed class StateRecording(TypedStateMachine machine, IEnumerable<Type
 
     private string? ReadTableRow(Sample sample)
     {
-        if (machine.Schema.Tables.Find(one => one.Name == sample.Table) is not { } table)
+        if (machine.Schema.Tables.Find(candidate => candidate.Name == sample.Table) is not { } table)
         {
             return $"the table {sample.Table} is missing. If it was renamed, give it [PayloadName(\"{sample.Table}\")]";
         }

@@ -37,7 +37,7 @@ internal static class TableAudit
         : "no row";
 
     private static string Escape(ReadOnlyMemory<byte> bytes) =>
-        string.Concat(bytes.ToArray().Select(static one => one is >= 0x20 and < 0x7F ? $"{(char)one}" : $"\\x{one:x2}"));
+        string.Concat(bytes.ToArray().Select(static value => value is >= 0x20 and < 0x7F ? $"{(char)value}" : $"\\x{value:x2}"));
 
     private static int EndOfTableName(StoredRow row) => row.KeySpan.IndexOf((byte)0);
 

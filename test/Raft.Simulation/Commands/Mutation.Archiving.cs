@@ -11,7 +11,7 @@ internal sealed partial record Mutation
         ForArchive("a new group does not look for its predecessor", LogArchiver,
             "timeline => timeline.Group != log.Group", "timeline => false", "archived loss"),
         ForArchive("a timeline continues across a forced recovery", LogArchiver,
-            " && one.Recoveries == recoveries", " && one.Recoveries <= recoveries", "recover"),
+            " && timeline.Recoveries == recoveries", " && timeline.Recoveries <= recoveries", "recover"),
         ForArchive("a backlog does not count as lag", LogArchiver, "if (status.LastIndex >= goal.Index)", "if (true)"),
         ForArchive("a segment that was not stored counts", LogArchiver,
             "            await writer.WriteAsync(log, stopping).ConfigureAwait(false);",

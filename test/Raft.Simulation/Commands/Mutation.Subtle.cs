@@ -59,8 +59,8 @@ internal sealed partial record Mutation
                 + "{ _compactedIndex = _changes[_first].Index; }"),
 
         ForWitnesses("a nonvoter confirms", Confirming,
-            "Entry.Configuration.IsVoter(one.Server, report.Journal)",
-            "Entry.Configuration.MatchesJournal(one.Server, report.Journal)"),
+            "Entry.Configuration.IsVoter(reply.Server, report.Journal)",
+            "Entry.Configuration.MatchesJournal(reply.Server, report.Journal)"),
         ForWitnesses("a copied state confirms its original", "StateMachine/Exporting/StateWitnesses.cs",
             "marks.Current.IsCopy", "false"),
         ForWitnesses("the first voters that respond confirm", Confirming,

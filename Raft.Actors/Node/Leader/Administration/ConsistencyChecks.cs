@@ -264,7 +264,7 @@ internal sealed class ConsistencyChecks(
         CheckedMember[] members =
         [
             MemberOf(state.Self, state.Identity.Journal, integrity.Report, check.Index),
-            .. followers.Members.Select(one => MemberOf(one.Server.Id, followers.JournalOf(one), one.Report, check.Index)),
+            .. followers.Members.Select(peer => MemberOf(peer.Server.Id, followers.JournalOf(peer), peer.Report, check.Index)),
         ];
         var result = CheckRules.Decide(
             check.Index,

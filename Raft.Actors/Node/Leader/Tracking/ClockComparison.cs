@@ -72,10 +72,10 @@ internal sealed class ClockComparison(
             return ClockBounds.Unknown;
         }
 
-        voters.Sort(static (one, other) => other.Lowest.CompareTo(one.Lowest));
+        voters.Sort(static (left, right) => right.Lowest.CompareTo(left.Lowest));
         var reachedByQuorum = voters.Count < quorum ? double.NegativeInfinity : voters[quorum - 1].Lowest;
         var reachedWithLeader = quorum == 1 ? double.PositiveInfinity : voters[quorum - 2].Lowest;
-        voters.Sort(static (one, other) => one.Highest.CompareTo(other.Highest));
+        voters.Sort(static (left, right) => left.Highest.CompareTo(right.Highest));
         var notPassed = voters.Count < quorum ? double.PositiveInfinity : voters[quorum - 1].Highest;
         var validUntil = quorum == 1 ? TimeSpan.MaxValue : state.Now + MaxAge;
         return new ClockBounds(reachedByQuorum, reachedWithLeader, notPassed, validUntil);
@@ -101,9 +101,9 @@ internal sealed class ClockComparison(
 
         // The real time is one that a majority has reached, and that a majority has not passed.
         var toOffset = state.Now.TotalMilliseconds - leadership.Timestamp;
-        voters.Sort(static (one, other) => other.Lowest.CompareTo(one.Lowest));
+        voters.Sort(static (left, right) => right.Lowest.CompareTo(left.Lowest));
         var lowest = voters[quorum - 1].Lowest + toOffset;
-        voters.Sort(static (one, other) => one.Highest.CompareTo(other.Highest));
+        voters.Sort(static (left, right) => left.Highest.CompareTo(right.Highest));
         var highest = voters[quorum - 1].Highest + toOffset;
         return RealTimeEstimate.Update(leadership.ClockOffset, lowest, highest, own.Lowest + toOffset);
     }
@@ -130,11 +130,12 @@ internal sealed class ClockComparison(
         return $"the clock of {wrong[0].Server} is {Math.Abs(seconds):0} s {(seconds > 0 ? "ahead of" : "behind")} {others} "
             + "(raft.health.max-clock-skew). Synchronize the clocks with NTP";
 
-        int CountAgreeingVoters(Sample one) => all.Count(other => state.Configuration.IsVoter(other.Server) && Agree(one, other));
+        int CountAgreeingVoters(Sample candidate) =>
+            all.Count(other => state.Configuration.IsVoter(other.Server) && Agree(candidate, other));
     }
 
-    private bool Agree(Sample one, Sample other) =>
-        Math.Max(one.Lowest - other.Highest, other.Lowest - one.Highest) <= state.Settings.MaxClockSkew.TotalMilliseconds;
+    private bool Agree(Sample left, Sample right) =>
+        Math.Max(left.Lowest - right.Highest, right.Lowest - left.Highest) <= state.Settings.MaxClockSkew.TotalMilliseconds;
 
     /// <summary>The bounds of a server's wall clock, as offsets from the leader's monotonic clock, in milliseconds.</summary>
     /// <remarks>A class, because LINQ over a struct or a double is JIT-compiled while a new leader's first write waits.</remarks>

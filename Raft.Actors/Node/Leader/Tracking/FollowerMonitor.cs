@@ -123,7 +123,8 @@ internal sealed class FollowerMonitor(
     }
 
     private bool HasEndedOnFollower(ServerBuild build) => followers.Members.Any(
-        one => one.Report?.Build == build && one.State?.Release is { IsChecking: false } && IsResponding(one));
+        follower => follower.Report?.Build == build && follower.State?.Release is { IsChecking: false }
+            && IsResponding(follower));
 
     private TimeSpan? LastContactWith(FollowerActors follower) => leadership.Lease.LastContact(follower.Server.Id);
 

@@ -22,7 +22,8 @@ internal sealed class QueryBacklog
     /// <summary>Whether queries have been waiting or running for many time slices.</summary>
     public bool IsDelaying => _oldest is not null || _oldestInLayer is not null;
 
-    public static Address ProcessOf(IActorRef client) => (client is IResponseRef one ? one.Client : client.Path).Address;
+    public static Address ProcessOf(IActorRef client) =>
+        (client is IResponseRef responseRef ? responseRef.Client : client.Path).Address;
 
     /// <summary>Publishes when the oldest query of each process arrived, or null if none is delayed.</summary>
     public void SetDelayed(Dictionary<Address, TimeSpan>? oldest) => _oldest = oldest;
