@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Raft.Actors.Servers;
+using Raft.Actors.Startup;
 using Raft.AspNetCore;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;

@@ -22,7 +22,8 @@ public sealed class LayerTests
 
     [Theory]
     [InlineData(
-        "Raft.Actors", "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Servers")]
+        "Raft.Actors",
+        "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Discovery Startup")]
     [InlineData("Raft.Hosting", "Configuration Logging Health Dictionaries Entities (root)")]
     public void Layer_depends_only_on_the_layers_before_it(string project, string order)
     {

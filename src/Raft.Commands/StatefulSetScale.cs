@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using Raft.Actors.Servers.Discovery;
+using Raft.Actors.Discovery;
 
 namespace Raft.Commands;
 

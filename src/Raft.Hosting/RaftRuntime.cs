@@ -4,7 +4,7 @@ using Akka.Event;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Servers;
+using Raft.Actors.Startup;
 using Raft.Backups;
 using Raft.Backups.Stores;
 using Raft.Collections;

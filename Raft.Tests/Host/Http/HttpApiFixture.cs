@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.Servers;
+using Raft.Actors.Startup;
 using Raft.AspNetCore.Requests;
 using Raft.Collections;
 using Raft.Host.Http;

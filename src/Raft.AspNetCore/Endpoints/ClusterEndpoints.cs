@@ -1,4 +1,4 @@
-using Raft.Actors.Servers;
+using Raft.Actors.Startup;
 using Raft.Actors.Transport.Tls;
 using Raft.AspNetCore.Requests;
 using Raft.Hosting.Health;

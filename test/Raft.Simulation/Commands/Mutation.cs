@@ -505,7 +505,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. Archiving,
         ForTyped("typed watch: the feed misses a restore", "StateMachine/Replica/AppliedState.cs",
             "        replica.Changes?.Restored(Revision);\n", string.Empty),
-        ForProduct("deployment: a removed server that still runs is added again", "Servers/Discovery/DiscoveryPlanner.cs",
+        ForProduct("deployment: a removed server that still runs is added again", "Discovery/DiscoveryPlanner.cs",
             "policy.Readmits && server.IsNewcomer && ", "policy.Readmits && ") with { Needs = "discovery,remove" },
         ForPackage("deployment: survivors are ranked by index before term", "Hosting/Health/GroupHealth.cs",
             "(member.Status!.LastLogTerm, member.Status.LastLogIndex)",
@@ -536,7 +536,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "next.AwaitsPromotion || promotes", "next.AwaitsPromotion"),
         ForPackage("deployment: the verdict hides a dispute", "Hosting/Health/GroupHealth.cs",
             "if (Dispute is not { } dispute)", "if (Dispute is not { Index: < 0 } dispute)") with { Needs = "divergence" },
-        ForProduct("deployment: a first start advises a forced recovery", "Servers/Discovery/LostMajority.cs",
+        ForProduct("deployment: a first start advises a forced recovery", "Discovery/LostMajority.cs",
             " && !configuration.MatchesJournal(server.Id, server.Journal)", " && status.Term > 1")
             with { Needs = "slow start,discovery" },
         ForPackage("deployment: an election advises a forced recovery", "Hosting/Health/GroupHealth.cs",

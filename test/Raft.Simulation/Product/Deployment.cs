@@ -1,7 +1,7 @@
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Discovery;
 using Raft.Actors.Node;
-using Raft.Actors.Servers;
-using Raft.Actors.Servers.Discovery;
+using Raft.Actors.Startup;
 using Raft.Hosting.Health;
 using Raft.TestKit.Servers;
 

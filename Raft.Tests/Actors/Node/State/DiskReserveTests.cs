@@ -3,7 +3,7 @@ using Akka.Event;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Node.State;
-using Raft.Actors.Servers;
+using Raft.Actors.Startup;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Hosting.Health;

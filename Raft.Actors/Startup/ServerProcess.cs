@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using Raft.Actors.Discovery;
+using Raft.Actors.Node;
+using Raft.Actors.Node.Elections;
+using Raft.Actors.Storage.Log;
+using Raft.Actors.Storage.Snapshots;
+using Raft.Actors.Transport.Peers;
+using Raft.Settings;
+
+namespace Raft.Actors.Startup;
+
+/// <summary>
+/// Connects each server of a process to its discovery, and to what the process's groups share. <see cref="RaftExtension"/> and
+/// the simulation both start their servers through it. Thread-safe.
+/// </summary>
+/// <param name="address">Returns the address that the process advertises.</param>
+/// <param name="findHosts">Returns the search for the DNS names of a pattern.</param>
+internal sealed class ServerProcess(Func<Address> address, Func<string, NumberedHosts> findHosts)
+{
+    private readonly ConcurrentDictionary<string, DiscoveryReport> _reports = new();
+    private readonly ConcurrentDictionary<string, Func<IEnumerable<string>>> _contacts = new();
+
+    public ElectionRateLimiter Elections { get; } = new();
+
+    public EarlySnapshotLimiter EarlySnapshots { get; } = new();
+
+    public LogCache LogCache { get; } = new();
+
+    /// <summary>Returns the result of a group's last discovery round, or null.</summary>
+    public DiscoveryReport? ReportOf(string group) => _reports.GetValueOrDefault(group);
+
+    /// <summary>Returns the addresses at which a server without a configuration looks for the members of its group.</summary>
+    public IEnumerable<string> ContactsOf(string group) => _contacts.GetValueOrDefault(group)?.Invoke() ?? [];
+
+    /// <summary>Completes a node's environment, and returns it with a function that creates its discovery's.</summary>
+    /// <param name="environment">The node's environment, with the transport's resolver.</param>
+    /// <param name="cluster">The Akka.Cluster in which servers are discovered; null if there is none.</param>
+    /// <exception cref="RaftConfigurationException">The settings of discovery are invalid.</exception>
+    public (RaftEnvironment Node, Func<IActorRef, DiscoveryEnvironment> DiscoveryOf) Connect(
+        RaftEnvironment environment, (Func<ClusterView> View, Action<string> Down)? cluster = null)
+    {
+        var settings = environment.Settings;
+        if (settings.Discovery.Hosts.Length > 0)
+        {
+            settings = NumberedHosts.Apply(settings, address());
+        }
+
+        var resolver = new DiscoveredPeerResolver(environment.Peers);
+        var node = environment with
+        {
+            Settings = settings,
+            Peers = resolver,
+            ListensBeforeBootstrap = true,
+            Elections = Elections,
+            LogCache = LogCache,
+            EarlySnapshots = EarlySnapshots,
+        };
+        return (node, supervisor =>
+            CreateDiscovery(settings, supervisor, resolver, cluster) with { Report = found => _reports[settings.Group] = found });
+    }
+
+    private DiscoveryEnvironment CreateDiscovery(
+        RaftSettings settings, IActorRef supervisor, DiscoveredPeerResolver resolver,
+        (Func<ClusterView> View, Action<string> Down)? cluster)
+    {
+        if (settings.Discovery.Hosts.Length > 0)
+        {
+            var hosts = findHosts(settings.Discovery.Hosts);
+            _contacts[settings.Group] = () => hosts.View.Members.Select(static member => member.Address);
+            return new(settings, supervisor, (_, _) => hosts.View, resolver, static _ => { });
+        }
+
+        var initial = settings.InitialConfiguration.Servers.Select(static server => server.Address);
+        if (cluster is var (view, down))
+        {
+            _contacts[settings.Group] = () => initial.Union(view().Members.Select(static member => member.Address));
+            return new(settings, supervisor, (_, _) => view(), resolver, down);
+        }
+
+        _contacts[settings.Group] = () => initial;
+        var listed = new ListedServers(address().ToString(), settings.InitialConfiguration);
+        return new(settings with { Discovery = ListedServers.Settings }, supervisor, listed.GetView, resolver, static _ => { });
+    }
+}
