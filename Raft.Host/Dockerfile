@@ -11,7 +11,7 @@ COPY src/Raft.Backups/Raft.Backups.csproj src/Raft.Backups/
 COPY src/Raft.Collections/Raft.Collections.csproj src/Raft.Collections/
 COPY src/Raft.Locks/Raft.Locks.csproj src/Raft.Locks/
 COPY src/Raft.Tables/Raft.Tables.csproj src/Raft.Tables/
-COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
+COPY src/Raft.AkkaCluster/Raft.AkkaCluster.csproj src/Raft.AkkaCluster/
 COPY src/Raft.Commands/Raft.Commands.csproj src/Raft.Commands/
 COPY src/Raft.Hyperion/Raft.Hyperion.csproj src/Raft.Hyperion/
 COPY src/Raft.Persistence/Raft.Persistence.csproj src/Raft.Persistence/
@@ -30,7 +30,7 @@ COPY src/Raft.Backups/ src/Raft.Backups/
 COPY src/Raft.Collections/ src/Raft.Collections/
 COPY src/Raft.Locks/ src/Raft.Locks/
 COPY src/Raft.Tables/ src/Raft.Tables/
-COPY src/Raft.Cluster/ src/Raft.Cluster/
+COPY src/Raft.AkkaCluster/ src/Raft.AkkaCluster/
 COPY src/Raft.Commands/ src/Raft.Commands/
 COPY src/Raft.Hyperion/ src/Raft.Hyperion/
 COPY src/Raft.Persistence/ src/Raft.Persistence/

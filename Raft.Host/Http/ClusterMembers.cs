@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Raft.Host.Http;
 
@@ -11,9 +10,9 @@ namespace Raft.Host.Http;
 /// </summary>
 internal sealed class ClusterMembers
 {
-    private readonly AkkaCluster _cluster;
+    private readonly Cluster _cluster;
 
-    private ClusterMembers(AkkaCluster cluster) => _cluster = cluster;
+    private ClusterMembers(Cluster cluster) => _cluster = cluster;
 
     /// <summary>
     /// Creates the view of the Akka.Cluster membership and starts logging its changes, or returns null if the actor system is
@@ -26,7 +25,7 @@ internal sealed class ClusterMembers
             return null;
         }
 
-        var cluster = AkkaCluster.Get(system);
+        var cluster = Cluster.Get(system);
         system.ActorOf(Props.Create(() => new ChangeLog()), "cluster-change-log");
         return new ClusterMembers(cluster);
     }
@@ -65,12 +64,12 @@ internal sealed class ClusterMembers
                 _log.Info("cluster member {Address} became reachable again", change.Member.Address));
         }
 
-        protected override void PreStart() => AkkaCluster.Get(Context.System).Subscribe(
+        protected override void PreStart() => Cluster.Get(Context.System).Subscribe(
             Self,
             ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
             typeof(ClusterEvent.IMemberEvent),
             typeof(ClusterEvent.IReachabilityEvent));
 
-        protected override void PostStop() => AkkaCluster.Get(Context.System).Unsubscribe(Self);
+        protected override void PostStop() => Cluster.Get(Context.System).Unsubscribe(Self);
     }
 }

@@ -8,7 +8,7 @@ public sealed class LayerTests
 {
     internal static readonly string[] Libraries =
     [
-        "Raft.Actors", "Raft.Tables", "Raft.Hosting", "Raft.AspNetCore", "Raft.Cluster", "Raft.Hyperion",
+        "Raft.Actors", "Raft.Tables", "Raft.Hosting", "Raft.AspNetCore", "Raft.AkkaCluster", "Raft.Hyperion",
         "Raft.Persistence", "Raft.Sql", "Raft.TestKit", "Raft.S3", "Raft.Azure", "Raft.Backups", "Raft.Collections", "Raft.Locks",
     ];
 

@@ -2,7 +2,7 @@ using Raft.Settings;
 
 namespace Raft.Actors.Transport.Peers;
 
-/// <summary>The extension point through which the package Raft.Cluster reports the members of an Akka.Cluster.</summary>
+/// <summary>The extension point through which the package Raft.AkkaCluster reports the members of an Akka.Cluster.</summary>
 internal interface ICluster
 {
     /// <summary>Returns whether an actor system uses Akka.Cluster, even if it has not joined a cluster yet.</summary>
@@ -22,11 +22,11 @@ internal interface ICluster
 
     /// <summary>Returns the Akka.Cluster integration on behalf of a setting that requires it.</summary>
     /// <exception cref="RaftConfigurationException">
-    /// The Raft.Cluster package is missing, or the actor system does not use Akka.Cluster.
+    /// The Raft.AkkaCluster package is missing, or the actor system does not use Akka.Cluster.
     /// </exception>
     internal static ICluster Require(ActorSystem system, string setting, string value)
     {
-        var cluster = OptionalPackage.Require<ICluster>("Raft.Cluster", "AkkaCluster", $"{setting} = '{value}'");
+        var cluster = OptionalPackage.Require<ICluster>("Raft.AkkaCluster", "ClusterMembership", $"{setting} = '{value}'");
         RaftSettings.Check(cluster.IsEnabled(system), setting, value, "needs akka.actor.provider = cluster");
         return cluster;
     }

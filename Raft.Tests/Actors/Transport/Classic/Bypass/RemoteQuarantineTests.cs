@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor.Dsl;
+using Akka.Cluster;
 using Akka.Event;
 using Akka.Remote;
 using Raft.Actors.Transport.Peers;
@@ -8,7 +9,6 @@ using Raft.Settings;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using AkkaCluster = Akka.Cluster.Cluster;
 using MemberStatus = Akka.Cluster.MemberStatus;
 
 namespace Raft.Tests.Actors.Transport.Classic.Bypass;
@@ -144,11 +144,11 @@ public sealed class RemoteQuarantineTests : IAsyncLifetime, IDisposable
             }
             """);
         await Poll.UntilAsync(() => _peers.TrueForAll(static peer =>
-            AkkaCluster.Get(peer.System).State.Members.Count(static member => member.Status == MemberStatus.Up) == Systems));
-        var downed = _peers[1..].ConvertAll(static peer => AkkaCluster.Get(peer.System));
+            Cluster.Get(peer.System).State.Members.Count(static member => member.Status == MemberStatus.Up) == Systems));
+        var downed = _peers[1..].ConvertAll(static peer => Cluster.Get(peer.System));
 
         _proxies.ForEach(static proxy => proxy.Drop());
-        await Poll.UntilAsync(() => AkkaCluster.Get(_peers[0].System).State.Members.Count == 1);
+        await Poll.UntilAsync(() => Cluster.Get(_peers[0].System).State.Members.Count == 1);
         await Poll.UntilAsync(() => downed.TrueForAll(static cluster => cluster.IsTerminated));
         _proxies.ForEach(static proxy => proxy.Reset());
 

@@ -7,7 +7,7 @@ using Raft.Hosting;
 using Raft.Locks;
 using Raft.Settings;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>Adds a lease's settings and its health check to the application's actor system.</summary>
 internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(name)

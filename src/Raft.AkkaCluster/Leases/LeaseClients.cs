@@ -6,7 +6,7 @@ using Akka.Coordination;
 using Raft.Hosting;
 using Raft.Locks;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>
 /// The coordination clients shared by an actor system's Akka leases. Leases with the same settings share a client, so one

@@ -14,7 +14,7 @@ using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 using Subscribe = Akka.Cluster.Tools.PublishSubscribe.Subscribe;
 
-namespace Raft.Tests.Cluster;
+namespace Raft.Tests.AkkaCluster;
 
 /// <summary>Runs an application's own Akka.Cluster features in the actor system that it shares with Raft's servers.</summary>
 public sealed class ApplicationClusterTests(ITestOutputHelper output) : Akka.TestKit.Xunit2.TestKit(string.Empty, output)

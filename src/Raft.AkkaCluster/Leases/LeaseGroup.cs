@@ -7,7 +7,7 @@ using Raft.Hosting;
 using Raft.Locks;
 using Raft.Settings;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>The settings of an Akka lease, parsed from its HOCON section.</summary>
 /// <param name="Name">The name of the group that stores the lease.</param>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Raft.Locks;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>
 /// Records which actor acquires each lease of an actor system: a singleton's manager, or a shard. Their descendants then find

@@ -1,11 +1,11 @@
 using Akka.Configuration;
 using Akka.Coordination;
-using Raft.Cluster.Leases;
+using Raft.AkkaCluster.Leases;
 using Raft.Locks;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Locks;
 
-namespace Raft.Tests.Cluster.Leases;
+namespace Raft.Tests.AkkaCluster.Leases;
 
 /// <summary>
 /// Tests Akka.Cluster's expectations of a lease (see the table in docs/guide/locks.md), with a fake clock.

@@ -1,8 +1,9 @@
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Event;
 using Akka.Remote;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>
 /// Downs this member when another member reports it as quarantined, which happens to a member that was downed. Otherwise a
@@ -11,7 +12,7 @@ namespace Raft.Cluster.Leases;
 /// </summary>
 internal sealed class RemoteQuarantineListener : UntypedActor
 {
-    private readonly Akka.Cluster.Cluster _cluster = Akka.Cluster.Cluster.Get(Context.System);
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
 
     protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
 

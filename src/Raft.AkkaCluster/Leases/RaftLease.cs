@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Coordination;
-using Raft.Cluster.Leases;
+using Raft.AkkaCluster.Leases;
 
 namespace Raft.Locks;
 

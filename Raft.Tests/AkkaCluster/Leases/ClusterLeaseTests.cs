@@ -14,7 +14,7 @@ using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
-namespace Raft.Tests.Cluster.Leases;
+namespace Raft.Tests.AkkaCluster.Leases;
 
 /// <summary>
 /// Tests a real Akka.Cluster whose Akka leases are stored in a real group. The group runs in a separate actor system in the

@@ -2,10 +2,10 @@ using Akka.Actor;
 using Akka.Cluster;
 using Raft.Actors.Transport.Peers;
 
-namespace Raft.Cluster;
+namespace Raft.AkkaCluster;
 
 /// <summary>Provides the Akka.Cluster membership to the core library, which loads this type by name.</summary>
-internal sealed class AkkaCluster : ICluster
+internal sealed class ClusterMembership : ICluster
 {
     /// <inheritdoc />
     public bool IsEnabled(ActorSystem system) => ((ExtendedActorSystem)system).Provider is IClusterActorRefProvider;
@@ -14,7 +14,7 @@ internal sealed class AkkaCluster : ICluster
     /// <remarks>Joining members are included, because no member moves to Up while any member is unreachable.</remarks>
     public ClusterView GetView(ActorSystem system, string role)
     {
-        var cluster = Akka.Cluster.Cluster.Get(system);
+        var cluster = Cluster.Get(system);
         var state = cluster.State;
         return new ClusterView(
             cluster.SelfAddress.ToString(),
@@ -29,5 +29,5 @@ internal sealed class AkkaCluster : ICluster
     }
 
     /// <inheritdoc />
-    public void Down(ActorSystem system, string address) => Akka.Cluster.Cluster.Get(system).Down(Address.Parse(address));
+    public void Down(ActorSystem system, string address) => Cluster.Get(system).Down(Address.Parse(address));
 }

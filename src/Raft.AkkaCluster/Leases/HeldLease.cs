@@ -1,7 +1,7 @@
 using Akka.Coordination;
 using Raft.Locks;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>One grant of an Akka lease, with the callback to invoke when it is lost.</summary>
 internal sealed class HeldLease

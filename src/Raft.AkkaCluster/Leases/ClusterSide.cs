@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Cluster;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>A member of an Akka.Cluster, as the split brain resolver of one side sees it.</summary>
 /// <param name="Id">The member's address and incarnation.</param>
@@ -20,7 +20,7 @@ internal sealed record ClusterSide(string Self, ImmutableArray<SeenMember> Membe
         Members.RemoveAll(member => member.IsReachable || member.Id == Self || member.Status == MemberStatus.Exiting);
 
     /// <summary>Returns the side of this process. Members with the resolver's role come first, then lower addresses.</summary>
-    public static ClusterSide Of(Akka.Cluster.Cluster cluster, string? role)
+    public static ClusterSide Of(Cluster cluster, string? role)
     {
         var state = cluster.State;
         var detector = cluster.FailureDetector;

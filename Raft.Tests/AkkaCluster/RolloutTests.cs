@@ -10,7 +10,7 @@ using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
-namespace Raft.Tests.Cluster;
+namespace Raft.Tests.AkkaCluster;
 
 /// <summary>Tests the processes of an Akka.Cluster application whose server is not a member of its group yet.</summary>
 public sealed class RolloutTests : IAsyncLifetime, IDisposable

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Raft.Cluster.Leases;
+using Raft.AkkaCluster.Leases;
 
 namespace Raft.Locks;
 

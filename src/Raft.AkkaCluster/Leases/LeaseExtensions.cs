@@ -1,4 +1,4 @@
-using Raft.Cluster.Leases;
+using Raft.AkkaCluster.Leases;
 using Raft.Locks;
 
 namespace Raft.Hosting;

@@ -1,12 +1,12 @@
 using Akka.Event;
-using Raft.Cluster.Leases;
+using Raft.AkkaCluster.Leases;
 using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Locks;
 using MemberStatus = Akka.Cluster.MemberStatus;
 
-namespace Raft.Tests.Cluster.Leases;
+namespace Raft.Tests.AkkaCluster.Leases;
 
 /// <summary>Tests which side the split brain resolver's lease lets survive.</summary>
 public sealed class DowningArbiterTests : CoordinationTest

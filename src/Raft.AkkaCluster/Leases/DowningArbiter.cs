@@ -1,10 +1,11 @@
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Cluster.SBR;
 using Akka.Coordination;
 using Akka.Event;
 using Raft.Locks;
 
-namespace Raft.Cluster.Leases;
+namespace Raft.AkkaCluster.Leases;
 
 /// <summary>
 /// Decides the split brain resolver's requests for its lease. Nothing is held: the lock group records which members a side has
@@ -28,7 +29,7 @@ internal sealed class DowningArbiter(Func<ClusterSide> currentSide, Func<Coordin
 
         var resolver = new SplitBrainResolverSettings(config).LeaseMajoritySettings;
         return lease.LeaseName == resolver.SafeLeaseName(system.Name)
-            ? new(() => ClusterSide.Of(Akka.Cluster.Cluster.Get(system), resolver.Role), client, system.Log)
+            ? new(() => ClusterSide.Of(Cluster.Get(system), resolver.Role), client, system.Log)
             : null;
     }
 
