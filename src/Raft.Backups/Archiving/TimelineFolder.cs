@@ -185,20 +185,8 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     public Task DeleteAsync(StoredBase stored, CancellationToken cancellationToken) =>
         store.DeleteAsync(KeyOf(stored), cancellationToken);
 
-    /// <summary>Deletes the bases before an index, and then the segments that only they need.</summary>
-    public async Task DeleteBeforeAsync(TimelineContents contents, long index, CancellationToken cancellationToken)
-    {
-        foreach (var expired in contents.Bases.Where(stored => stored.Last.Index < index))
-        {
-            await DeleteAsync(expired, cancellationToken).ConfigureAwait(false);
-        }
-
-        var segments = ListSegmentsAsync(contents, default, cancellationToken).TakeWhile(segment => segment.First.Index < index);
-        await foreach (var expired in segments.Where(segment => segment.Last.Index < index).ConfigureAwait(false))
-        {
-            await store.DeleteAsync(KeyOf(expired), cancellationToken).ConfigureAwait(false);
-        }
-    }
+    public Task DeleteAsync(StoredSegment stored, CancellationToken cancellationToken) =>
+        store.DeleteAsync(KeyOf(stored), cancellationToken);
 
     private string KeyOf(StoredSegment stored) => $"{Key}/{ArchiveNames.HourOf(stored.First.Timestamp)}/{stored.Name}";
 

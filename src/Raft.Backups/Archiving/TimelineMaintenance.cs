@@ -245,7 +245,7 @@ internal sealed class TimelineMaintenance(
     {
         var listed = await folder.ListAsync(stopping).ConfigureAwait(false);
         var bases = listed.Bases.RemoveAll(stored => stored.Last.Index > _check.Base!.Last.Index);
-        var expired = RetentionPolicy.CountExpired(bases, group.Settings);
+        var expired = BaseRetention.CountExpired(bases, group.Settings);
         while (expired > 0 && !await _check.IsIntactAsync(bases[expired], stopping).ConfigureAwait(false))
         {
             expired--;
@@ -265,7 +265,7 @@ internal sealed class TimelineMaintenance(
 
             _check.PeriodStart = _check.PeriodStart.Index < oldest.Index ? oldest : _check.PeriodStart;
             Publish();
-            await folder.DeleteBeforeAsync(contents, oldest.Index, stopping).ConfigureAwait(false);
+            await BaseRetention.DeleteBeforeAsync(folder, contents, oldest.Index, stopping).ConfigureAwait(false);
         }
 
         _isPruneDue = false;

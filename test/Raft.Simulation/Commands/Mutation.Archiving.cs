@@ -4,7 +4,7 @@ namespace Raft.Simulation.Commands;
 internal sealed partial record Mutation
 {
     private const string LogArchiver = "Backups/Archiving/LogArchiver.cs";
-    private const string Retention = "Backups/Archiving/RetentionPolicy.cs";
+    private const string Retention = "Backups/Archiving/BaseRetention.cs";
 
     private static IEnumerable<Mutation> Archiving =>
     [

@@ -3,7 +3,7 @@ using Raft.Backups.Archiving;
 namespace Raft.Tests.Backups.Archiving;
 
 /// <summary>Tests which bases expire, with generated histories whose true times the test knows.</summary>
-public sealed class RetentionPolicyTests
+public sealed class BaseRetentionTests
 {
     private const long Day = TimeSpan.MillisecondsPerDay;
 
@@ -25,7 +25,7 @@ public sealed class RetentionPolicyTests
                 logTime += running;
                 bases.Add((BaseAt(index, logTime, wallClock: random.NextInt64(1000 * Day)), trueTime));
 
-                var expired = RetentionPolicy.CountExpired([.. bases.Select(static one => one.Base)], Week);
+                var expired = BaseRetention.CountExpired([.. bases.Select(static one => one.Base)], Week);
 
                 bases.RemoveRange(0, expired);
                 deleted += expired;
@@ -37,15 +37,15 @@ public sealed class RetentionPolicyTests
 
     [Fact]
     public void Jump_of_log_time_counts_as_one_interval() =>
-        Assert.Equal(0, RetentionPolicy.CountExpired([BaseAt(1, 0), BaseAt(2, Day), BaseAt(3, 1000 * Day)], Week));
+        Assert.Equal(0, BaseRetention.CountExpired([BaseAt(1, 0), BaseAt(2, Day), BaseAt(3, 1000 * Day)], Week));
 
     [Fact]
     public void Base_is_kept_for_the_longer_of_its_writers_retention_and_the_current_one()
     {
         ImmutableArray<StoredBase> bases = [.. Enumerable.Range(0, 10).Select(static day => BaseAt(day, day * Day))];
 
-        Assert.Equal(2, RetentionPolicy.CountExpired(bases, Week with { Keep = 1 }));
-        Assert.Equal(1, RetentionPolicy.CountExpired(bases, Week with { Keep = 8 }));
+        Assert.Equal(2, BaseRetention.CountExpired(bases, Week with { Keep = 1 }));
+        Assert.Equal(1, BaseRetention.CountExpired(bases, Week with { Keep = 8 }));
     }
 
     private static StoredBase BaseAt(long index, long logTime, long wallClock = 0) =>

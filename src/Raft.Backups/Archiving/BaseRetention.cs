@@ -1,7 +1,10 @@
 namespace Raft.Backups.Archiving;
 
-/// <summary>Decides which of a timeline's bases have expired. It reads no clock (docs/internals/archive.md, Retention).</summary>
-internal static class RetentionPolicy
+/// <summary>
+/// Decides which of a timeline's bases have expired, and deletes them. It reads no clock (docs/internals/archive.md, Retention).
+/// <see cref="TimelineMaintenance"/> calls it once it has checked that the remaining bases and their log are intact.
+/// </summary>
+internal static class BaseRetention
 {
     /// <summary>
     /// Returns the number of bases, from the oldest, that may be deleted with the log up to the next base. That next base must
@@ -27,5 +30,22 @@ internal static class RetentionPolicy
         }
 
         return expired;
+    }
+
+    /// <summary>Deletes the bases before an index, and then the segments that only they need.</summary>
+    public static async Task DeleteBeforeAsync(
+        TimelineFolder folder, TimelineContents contents, long index, CancellationToken cancellationToken)
+    {
+        foreach (var expired in contents.Bases.Where(stored => stored.Last.Index < index))
+        {
+            await folder.DeleteAsync(expired, cancellationToken).ConfigureAwait(false);
+        }
+
+        var segments = folder.ListSegmentsAsync(contents, default, cancellationToken)
+            .TakeWhile(segment => segment.First.Index < index);
+        await foreach (var expired in segments.Where(segment => segment.Last.Index < index).ConfigureAwait(false))
+        {
+            await folder.DeleteAsync(expired, cancellationToken).ConfigureAwait(false);
+        }
     }
 }
