@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Protocol.Serialization;
+using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Collections.Client;
 using Raft.Hosting.Dictionaries;
@@ -60,6 +61,9 @@ public sealed class RaftBuilder
 
     /// <summary>The tool that only inspects the application; null if the application really runs.</summary>
     internal DesignTimeTool? Tool { get; set; } = DesignTimeTool.Current;
+
+    /// <summary>Wraps the store at <c>raft.backup.url</c>, so that a test can inject its faults; null otherwise.</summary>
+    internal Func<IObjectStore, IObjectStore>? WrapBackupStore { get; set; }
 
     /// <summary>Whether <see cref="RescueMode"/> has replaced the host's services.</summary>
     internal bool IsRescue { get; set; }

@@ -36,7 +36,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         ActorSystem = system;
         if (settings.BackupUrl is { } url)
         {
-            BackupStore = new EncodedStore(url.Open(), settings.BackupCodec);
+            var store = url.Open();
+            BackupStore = new EncodedStore(Builder.WrapBackupStore?.Invoke(store) ?? store, settings.BackupCodec);
             system.RegisterOnTermination(BackupStore.Dispose);
         }
 

@@ -16,6 +16,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
 
     private readonly TemporaryDirectory _directory = new();
     private readonly int[] _ports = HostGroup.FreePorts(size);
+    private volatile bool _isStoreBroken;
 
     public List<RaftRuntime> Servers { get; } = [];
 
@@ -127,41 +128,8 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     /// <summary>Makes every call of the store fail, until the result is called.</summary>
     public Action BreakStore()
     {
-        var aside = $"{Folder}-aside";
-        Directory.CreateDirectory(Folder);
-        Directory.Move(Folder, aside);
-
-        // A write may create the folder again at any moment.
-        while (!TryBlock())
-        {
-            Directory.Delete(Folder, recursive: true);
-        }
-
-        return () =>
-        {
-            File.Delete(Folder);
-            foreach (var file in Directory.GetFiles(aside, "*", SearchOption.AllDirectories))
-            {
-                var target = Path.Combine(Folder, Path.GetRelativePath(aside, file));
-                Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-                File.Move(file, target, overwrite: true);
-            }
-
-            Directory.Delete(aside, recursive: true);
-        };
-
-        bool TryBlock()
-        {
-            try
-            {
-                File.WriteAllText(Folder, "no folder");
-                return true;
-            }
-            catch (UnauthorizedAccessException)
-            {
-                return false;
-            }
-        }
+        _isStoreBroken = true;
+        return () => _isStoreBroken = false;
     }
 
     public string[] Objects(string extension) =>
@@ -238,6 +206,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     private void Configure(RaftBuilder raft, string role, string directory)
     {
         Groups(raft);
+        raft.WrapBackupStore = store => new BreakableStore(store, () => _isStoreBroken);
         var servers = _ports.Select(
             static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
         var timeout = ClientTimeout;

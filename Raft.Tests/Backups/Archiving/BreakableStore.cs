@@ -1,0 +1,29 @@
+using Raft.Backups.Stores;
+
+namespace Raft.Tests.Backups.Archiving;
+
+/// <summary>A store whose outages begin and end atomically. Moving its folder aside would let it look empty meanwhile.</summary>
+/// <param name="store">The store.</param>
+/// <param name="isBroken">Returns whether a call that begins now fails.</param>
+internal sealed class BreakableStore(IObjectStore store, Func<bool> isBroken) : IObjectStore
+{
+    public string Location => store.Location;
+
+    public Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
+        isBroken() ? Task.FromException(CreateFailure()) : store.PutAsync(key, write, cancellationToken);
+
+    public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
+        isBroken() ? Task.FromException<Stream>(CreateFailure()) : store.OpenAsync(key, cancellationToken);
+
+    public Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken) =>
+        isBroken()
+            ? Task.FromException<ImmutableArray<ListedObject>>(CreateFailure())
+            : store.ListAsync(folder, cancellationToken);
+
+    public Task DeleteAsync(string key, CancellationToken cancellationToken) =>
+        isBroken() ? Task.FromException(CreateFailure()) : store.DeleteAsync(key, cancellationToken);
+
+    public void Dispose() => store.Dispose();
+
+    private IOException CreateFailure() => new($"{Location} is unreachable");
+}
