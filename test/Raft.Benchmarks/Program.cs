@@ -83,8 +83,8 @@ static int Usage()
                     [--hosts EXECUTABLE,EXECUTABLE] [--rounds N] [--seconds S]
           failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
                     [--times N] [--only PART-OF-NAME]
-          lifecycle  pauses when a leader is killed or stopped, starts, memory, and moving a state, in turn with another build
-                     [--only kill,stop,client,records,entities,memory,growth,bulk,entity-backup,restore-log,restore-state]
+          lifecycle  pauses when a leader is killed, stopped or frozen, starts, memory, and moving a state, against another build
+                     [--only kill,stop,freeze,client,records,entities,memory,growth,bulk,entity-backup,restore-log,restore-state]
                      [--against DIRECTORY] [--turns N] [--size BYTES of a state that is moved] [--segments N to restore]
           availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]

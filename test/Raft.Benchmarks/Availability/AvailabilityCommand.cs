@@ -26,8 +26,8 @@ internal static class AvailabilityCommand
             "reset-forwarded" => new HostTurns(Hosts(Links.Proxied), PoorLinks.ResetForwardedAsync),
             "burst" => new HostTurns(Hosts(Links.Proxied), PoorLinks.BurstAsync),
             "delay" => new HostTurns(Hosts(Links.Proxied), PoorLinks.DelayAsync),
-            "kill" => new HostFailover(Hosts(Links.Tls), isGraceful: false),
-            "kill-proxied" => new HostFailover(Hosts(Links.Proxied), isGraceful: false),
+            "kill" => new HostFailover(Hosts(Links.Tls), static leader => leader.Kill()),
+            "kill-proxied" => new HostFailover(Hosts(Links.Proxied), static leader => leader.Kill()),
             _ => new HostTurns(Applications(name["pool-".Length..]), SlowServers.BlockPoolsAsync),
         };
 

@@ -10,6 +10,7 @@ internal sealed class SideCatalog(string hocon) : IDisposable
 {
     public const string Usage = """
         client, follower: RaftClient in the leader's or a follower's process; tls, sqlite, five: variants of client
+        standard-akka: client with hocon/standard-akka.conf
         records: RaftClient sends records to a typed state machine; dotnext-records: DotNext with the same JSON
         actors: actors that send to the node; json, hyperion: the same with records as commands
         group: one group of AddRaft
@@ -36,6 +37,7 @@ internal sealed class SideCatalog(string hocon) : IDisposable
                 Load = Side.ByCalls,
             },
             "sqlite" => Client("raft.storage.provider = sqlite"),
+            "standard-akka" => Client(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "standard-akka.conf"))),
             "five" => Client(string.Empty, servers: 5),
             "records" => Client(Booking.TypedSettings),
             "actors" => Side.Ours(name, Servers, hocon, executable),

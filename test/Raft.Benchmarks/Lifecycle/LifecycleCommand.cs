@@ -8,7 +8,7 @@ internal static class LifecycleCommand
 {
     private static readonly string[] Names =
     [
-        "kill", "stop", "client", "records", "entities", "memory", "growth", "bulk", "entity-backup", "restore-log",
+        "kill", "stop", "freeze", "client", "records", "entities", "memory", "growth", "bulk", "entity-backup", "restore-log",
         "restore-state",
     ];
 
@@ -19,7 +19,9 @@ internal static class LifecycleCommand
         var host = Experiments.HostOf(build);
         return name switch
         {
-            "kill" or "stop" => new HostFailover(new HttpHosts(directory, host), isGraceful: name == "stop"),
+            "kill" => new HostFailover(new HttpHosts(directory, host), static leader => leader.Kill()),
+            "stop" => new HostFailover(new HttpHosts(directory, host), static leader => leader.Terminate()),
+            "freeze" => new HostFailover(new HttpHosts(directory, host), static leader => leader.Freeze()),
             "memory" or "growth" => new HostMemory(directory, host, isLarge: name == "growth"),
             "bulk" => new StateTransfers(directory, host, options.Bytes("size", 512L << 20)),
             "entity-backup" => new EntityBackup(directory, Experiments.BenchmarksOf(build), options.Bytes("size", 2L << 30)),

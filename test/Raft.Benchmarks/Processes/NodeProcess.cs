@@ -104,6 +104,13 @@ internal sealed class NodeProcess : IDisposable
         _process.WaitForExit();
     }
 
+    /// <summary>Sends SIGSTOP. The process goes silent but its connections stay open, as if its machine had failed.</summary>
+    public void Freeze()
+    {
+        using var signal = Process.Start("kill", $"-STOP {_process.Id}");
+        signal.WaitForExit();
+    }
+
     public void Dispose()
     {
         Kill();
