@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using Akka.TestKit.Xunit2;
@@ -73,10 +74,14 @@ public sealed class LedgerTests() : TestKit("akka.test.single-expect-default = 9
     [Fact]
     public async Task Servers_talk_through_DotNetty()
     {
-        await Server.FindLeaderAsync(_servers);
+        // With these settings, Akka's transport publishes an event for each frame.
+        await StopServersAsync();
+        StartServers("akka { loglevel = DEBUG, loggers = [], remote.dot-netty.tcp.log-transport = on }");
+        var leader = await Server.FindLeaderAsync(_servers);
 
-        // .NET loads an assembly when it is first used, and RaftAkka's default transport never uses this one.
-        Assert.Contains(AppDomain.CurrentDomain.GetAssemblies(), assembly => assembly.GetName().Name == "DotNetty.Codecs");
+        leader.System.EventStream.Subscribe(TestActor, typeof(Debug));
+
+        await FishForMessageAsync<Debug>(logged => logged.LogClass.Namespace == "Akka.Remote.Transport.DotNetty");
     }
 
     /// <summary>Reads a server's own copy of a balance, without the leader.</summary>
@@ -116,8 +121,8 @@ public sealed class LedgerTests() : TestKit("akka.test.single-expect-default = 9
         }
     }
 
-    private void StartServers() =>
-        _servers = [.. _addresses.Keys.Select(id => new Server(id, _addresses, _directory, Throttler))];
+    private void StartServers(string overrides = "") =>
+        _servers = [.. _addresses.Keys.Select(id => new Server(id, _addresses, _directory, $"{Throttler}\n{overrides}"))];
 
     private Task StopServersAsync() => Task.WhenAll(_servers.Select(server => server.StopAsync()));
 }
