@@ -1,5 +1,7 @@
 namespace Ledger;
 
+// Each record here must be listed in raft.types, in ledger.conf.
+
 /// <summary>A command, which changes the balances. Its result is <see cref="Accepted"/> or <see cref="Refused"/>.</summary>
 public interface ILedgerCommand;
 

@@ -25,7 +25,13 @@ try
     servers = StartServers();
     var ann = await SendAsync(servers[0], new GetBalance("ann"));
     var bob = await SendAsync(servers[1], new GetBalance("bob"));
-    return ann is 65m && bob is 35m ? 0 : 1;
+    if (ann is not 65m || bob is not 35m)
+    {
+        Console.WriteLine("The commands above should have left Ann with 65, and Bob with 35.");
+        return 1;
+    }
+
+    return 0;
 }
 finally
 {

@@ -10,9 +10,6 @@ namespace Ledger;
 /// <summary>An actor system with one Raft server and a teller. In production, each would have a machine of its own.</summary>
 public sealed class Server
 {
-    private static readonly Type[] MessageTypes =
-        [typeof(Deposit), typeof(Transfer), typeof(Accepted), typeof(Refused), typeof(GetBalance)];
-
     /// <summary>Starts a server. It continues from what an earlier one with this ID has left in the directory.</summary>
     /// <param name="id">This server's ID.</param>
     /// <param name="addresses">The addresses of all servers, by ID.</param>
@@ -31,7 +28,7 @@ public sealed class Server
             {{overrides}}
             """").WithFallback(ConfigurationFactory.FromResource<Server>("ledger.conf"));
 
-        System = RaftSystem.Create("ledger", config, MessageTypes);
+        System = RaftSystem.Create("ledger", config);
         Raft = System.StartRaft(() => new Accounts());
 
         // The client finds the leader, and retries without applying a command twice.
