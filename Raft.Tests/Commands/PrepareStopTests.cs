@@ -56,6 +56,21 @@ public sealed class PrepareStopTests
         Assert.Contains("n1 is the last voter of kv", error);
     }
 
+    [Theory]
+    [InlineData(StatusCodes.Status400BadRequest)]
+    [InlineData(StatusCodes.Status401Unauthorized)]
+    [InlineData(StatusCodes.Status403Forbidden)]
+    [Trait("Category", LongTest.Category)]
+    public async Task Removal_that_is_refused_for_good_is_not_repeated(int status)
+    {
+        var views = new Queue<GroupView>([new("n2", Term: 2, CommitIndex: 7, [new("n1", 7), new("n2", 7), new("n3", 7)])]);
+
+        var (code, _, error) = await PrepareStopAsync(views.Dequeue, status, "not permitted");
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains("failed to remove n1 from kv: not permitted", error);
+    }
+
     [Fact]
     [Trait("Category", SlowTest.Category)]
     public async Task Server_that_finds_no_leader_gives_up()
@@ -72,7 +87,8 @@ public sealed class PrepareStopTests
     public Task Naming_one_group_is_refused(string option, string value) =>
         HostCommands.AssertUsageErrorAsync("member", "prepare-stop", "--for-good", option, value);
 
-    private static async Task<(int Code, string Output, string Error)> PrepareStopAsync(Func<GroupView> nextView)
+    private static async Task<(int Code, string Output, string Error)> PrepareStopAsync(
+        Func<GroupView> nextView, int removalStatus = StatusCodes.Status503ServiceUnavailable, string removalError = "no leader")
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -80,7 +96,7 @@ public sealed class PrepareStopTests
         server.Urls.Add("http://127.0.0.1:0");
         server.MapGet("/groups", static () => new { Groups = new[] { new { Name = "kv" } } });
         server.MapGet("/groups/kv/status", static () => new { IsMember = false });
-        server.MapDelete("/groups/kv/members/n1", static () => Results.Json(new { Error = "no leader" }, statusCode: 503));
+        server.MapDelete("/groups/kv/members/n1", () => Results.Json(new { Error = removalError }, statusCode: removalStatus));
         server.MapGet("/cluster", (string? group) => new
         {
             Server = "n1",

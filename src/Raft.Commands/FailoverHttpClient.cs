@@ -63,6 +63,13 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
         HttpMethod method, string path, byte[]? content, CancellationToken cancellationToken)
     {
         using var response = await SendAsync(method, path, content, cancellationToken);
+        return await ReadJsonAsync(response, cancellationToken);
+    }
+
+    /// <summary>Reads a JSON response. A failure has the property <c>error</c>.</summary>
+    /// <exception cref="HttpRequestException">The response is not JSON.</exception>
+    public static async Task<JsonObject> ReadJsonAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
         var body = response.Content.Headers.ContentType?.MediaType == "application/json"
             ? JsonNode.Parse(text, documentOptions: new() { MaxDepth = DataFormat.Options.MaxDepth }) as JsonObject

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 using System.Text.Json.Nodes;
 
 namespace Raft.Commands;
@@ -170,8 +171,6 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
     /// <returns>Why the server has not been removed, or is not known to have been; null if it has.</returns>
     private async Task<string?> RemoveAsync(string id, string group)
     {
-        var remove = new GroupRequest(HttpMethod.Delete, $"members/{id}");
-
         // The response to a successful removal may be lost, and the server then has no leader to ask again. Its own configuration
         // proves nothing: an empty server is in none, and a leader's removal may never have reached the others.
         var absence = new MemberAbsence(id);
@@ -184,10 +183,14 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                 return null;
             }
 
-            var response = await remove.SendAsync(server, group, cancellationToken);
-            if (response["error"] is not { } error)
+            if (await RequestRemovalAsync(id, group) is not var (error, status))
             {
                 return null;
+            }
+
+            if (status is HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
+            {
+                return $"failed to remove {id} from {group}: {error}";
             }
 
             if (ListVoters(view) is [var voter] && voter == id)
@@ -210,6 +213,23 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
             }
 
             await PauseAsync($"{group}: {error}");
+        }
+    }
+
+    /// <returns>The error, with the response's status if there was one; null if the server is no member any more.</returns>
+    private async Task<(string Error, HttpStatusCode? Status)?> RequestRemovalAsync(string id, string group)
+    {
+        try
+        {
+            using var response = await server.SendAsync(
+                HttpMethod.Delete, $"/groups/{group}/members/{id}", body: null, cancellationToken);
+            var body = await FailoverHttpClient.ReadJsonAsync(response, cancellationToken);
+            var isRedundant = (bool?)body["redundant"] == true;
+            return body["error"] is { } error && !isRedundant ? ($"{error}", response.StatusCode) : null;
+        }
+        catch (HttpRequestException failure)
+        {
+            return (failure.Message, failure.StatusCode);
         }
     }
 
