@@ -24,6 +24,25 @@ public sealed class VerdictTests
         Assert.True(health.Needs(new ServerId("n1")));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Voter_of_two_is_needed_only_while_the_missing_nonvoter_would_be_promoted(bool awaitsPromotion)
+    {
+        Server[] members =
+        [
+            new(new("n1"), "akka.tcp://raft@n1:1"), new(new("n2"), "akka.tcp://raft@n2:1"),
+            new(new("n3"), "akka.tcp://raft@n3:1", Suffrage.Nonvoter) { AwaitsPromotion = awaitsPromotion },
+        ];
+        var health = new GroupHealth("a", Statuses.Of("n1", RaftRole.Leader, 2, members),
+        [
+            new(members[0], MemberState.Leader, null), new(members[1], MemberState.Follower, null),
+            new(members[2], MemberState.Unreachable, null),
+        ]);
+
+        Assert.Equal(awaitsPromotion, health.Needs(members[1].Id));
+    }
+
     /// <summary>Found by product seed 823676030.</summary>
     [Theory]
     [InlineData(RaftRole.Leader)]

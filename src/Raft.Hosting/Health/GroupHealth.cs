@@ -61,6 +61,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>The evidence that discovery has found of another history of the group; null if there is none.</summary>
     public string? OtherHistory { get; init; }
 
+    /// <summary>A member's address at which a server of another group of this name has responded; otherwise null.</summary>
+    public string? ForeignAddress { get; init; }
+
     /// <summary>Describes a quarantine of Akka.Remote that keeps the surveying process from others; null if none does.</summary>
     public string? RemoteQuarantine { get; init; }
 
@@ -172,6 +175,13 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
                 return OtherHistory;
             }
 
+            if (ForeignAddress is not null)
+            {
+                return $"a server of another cluster responds at {ForeignAddress}, so the member with that address is missing. "
+                    + "Give the member another address, or remove it. If that cluster has replaced this one, stop this server, "
+                    + "and start it with an empty directory";
+            }
+
             if (Leader is { Configuration.IsAwaitingRestore: true })
             {
                 return HealthRules.ExplainWait(Leader);
@@ -230,7 +240,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         {
             var responses = await Task.WhenAll(next.Select(askAsync));
             next.Zip(responses).ToList().ForEach(pair => statuses[pair.First] = pair.Second);
-            var health = Of(name, [.. statuses.Values.OfType<RaftStatus>()]);
+            var own = statuses.GetValueOrDefault(self);
+            var foreign = statuses.Where(pair => AreOfDifferentGroups(own, pair.Value)).Select(static pair => pair.Key).ToList();
+            var ofOwnGroup = statuses.Keys.Except(foreign).Select(address => statuses[address]).OfType<RaftStatus>();
+            var health = Of(name, [.. ofOwnGroup]) with { ForeignAddress = foreign.FirstOrDefault() };
             var known = health.Members.IsEmpty ? contacts : health.Members.Select(static member => member.Server.Address);
             next = [.. known.Except(statuses.Keys)];
             if (next.Count == 0 && health.HasUnconfirmedLinks && linkRounds++ < MaxLinkRounds)
@@ -243,7 +256,6 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
             if (next.Count == 0)
             {
-                var own = statuses.GetValueOrDefault(self);
                 var isOutsider = own is { NotServing: not null } && own.Configuration.Contains(own.ServerId)
                     && health.Members.All(member => member.Server.Id != own.ServerId);
                 return isOutsider ? health with { Outsider = own } : health;
@@ -286,8 +298,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private bool Needs(ServerId server, MemberState failedFrom)
     {
         var working = Members.RemoveAll(member => member.State >= failedFrom || member.Server.Suffrage != Suffrage.Voter);
+        var mayVote = Members.Where(static member => member.Server is { Suffrage: Suffrage.Voter } or { AwaitsPromotion: true });
         return working.Length == Quorum.SizeOf(Voters)
-            && Members.Any(member => member.State >= failedFrom)
+            && mayVote.Any(member => member.State >= failedFrom)
             && working.Any(member => member.Server.Id == server);
     }
 
@@ -300,6 +313,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
         bool Reaches(MemberHealth from, MemberHealth to) => !doubtsOf(from.Status!).Contains(to.Server.Id);
     }
+
+    private static bool AreOfDifferentGroups(RaftStatus? first, RaftStatus? second) =>
+        first is { Identity.IsNone: false } && second is { Identity.IsNone: false } && first.Identity != second.Identity;
 
     private static RaftStatus? Newest(IEnumerable<RaftStatus> statuses) =>
         statuses.MaxBy(static status => (status.LastLogTerm, status.LastLogIndex));
