@@ -15,11 +15,19 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
+
+    // The group identity that each responding server has last reported. Empty servers have none.
+    private readonly Dictionary<string, string> _reportedIdentities = [];
+
+    // While the local server reads its journal, it cannot say which group is its own. These servers' groups do not list it.
+    private readonly HashSet<string> _doubtful = [];
     private readonly string _localAddress = localAddress.ToString();
     private ImmutableArray<string> _members = [];
     private long _term;
     private TimeSpan? _contradictedSince;
     private int _next = next;
+    private bool _hasLocalServerReported;
+    private bool _haveDoubtsEnded;
 
     /// <summary>
     /// Whether the leader's configuration replaces the contacts. False if the contacts are maintained externally, by
@@ -30,7 +38,10 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>The leader's address; null if it is unknown.</summary>
     public string? Leader { get; private set; }
 
-    /// <summary>The group's identity, which changes when it is bootstrapped again; null until a leader has reported it.</summary>
+    /// <summary>
+    /// The group's identity, which changes when it is bootstrapped again; null until a leader or the local server has reported
+    /// it.
+    /// </summary>
     public string? Identity { get; private set; }
 
     /// <summary>The addresses of the servers that receive requests.</summary>
@@ -45,8 +56,36 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>Whether the client's own process hosts a member of the group.</summary>
     public bool IsLocalServerMember => _members.Contains(_localAddress);
 
+    /// <summary>
+    /// The servers to probe while all is well. A local server that was silent when the leader was found may yet show that this
+    /// leader is another group's.
+    /// </summary>
+    public IEnumerable<string> ToRefresh
+    {
+        get
+        {
+            if (Leader is null)
+            {
+                return All;
+            }
+
+            return ExpectsLocalServer && !IsLocalServerMember ? [Leader, _localAddress] : [Leader];
+        }
+    }
+
+    /// <summary>Whether a contact is in the client's own process, and has not reported its status yet.</summary>
+    private bool ExpectsLocalServer => !_hasLocalServerReported && FollowsMembership && contacts().Contains(_localAddress);
+
     /// <summary>Returns whether an address is that of the client's own process.</summary>
     public bool IsLocal(string address) => address == _localAddress;
+
+    /// <summary>
+    /// Returns whether an address now belongs to another group of the same name, as when a dead server's IP address is reused.
+    /// Once no server of the known group responds any more, the other one may be its successor instead.
+    /// </summary>
+    public bool IsForeign(string address) => Identity is not null
+        && _reportedIdentities.TryGetValue(address, out var reported) && reported != Identity
+        && _reportedIdentities.ContainsValue(Identity);
 
     /// <summary>Chooses the server for a call's next attempt; null if no server is known.</summary>
     public string? SelectServer(ClientCall call, TimeSpan now)
@@ -61,7 +100,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return Leader;
         }
 
-        var all = Current;
+        var all = ListUsable();
         if (all.IsEmpty)
         {
             return null;
@@ -85,8 +124,11 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>
     /// Returns the server at a position in this order: the local server, the leader, the others. Returns null past the end.
     /// </summary>
-    public string? At(int position) =>
-        Current.OrderBy(RankOf).ElementAtOrDefault(position);
+    public string? At(int position) => ListUsable().OrderBy(RankOf).ElementAtOrDefault(position);
+
+    private ImmutableArray<string> ListUsable() => Current.RemoveAll(address => !IsUsable(address));
+
+    private bool IsUsable(string address) => !IsForeign(address) && !_doubtful.Contains(address);
 
     private int RankOf(string address)
     {
@@ -112,7 +154,23 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
 
         _avoidedUntil[address] = now + AvoidancePeriod;
-        RecordFailure(address, null);
+        RecordFailedProbe(address, null);
+    }
+
+    /// <summary>Records that a server has not reported its status.</summary>
+    /// <param name="address">The server's address.</param>
+    /// <param name="failure">The response instead; null if there was none.</param>
+    public void RecordFailedProbe(string address, RaftFailure? failure)
+    {
+        _reportedIdentities.Remove(address);
+
+        // A server that is starting refuses the probe at once. If there is none, or it stays down, waiting cannot help.
+        if (IsLocal(address) && failure is null or Unavailable { OnlyRestartHelps: true })
+        {
+            EndDoubts();
+        }
+
+        RecordFailure(address, failure);
     }
 
     /// <summary>
@@ -123,6 +181,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     {
         _avoidedUntil.Remove(address);
         var identity = status.Identity.IsNone ? null : status.Identity.ToString();
+        RecordDoubt(address, status);
+        RecordIdentity(address, identity);
         var isMember = Current.Contains(address);
         if (isMember && identity == Identity && status.Term >= _term)
         {
@@ -139,7 +199,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         // group that now uses a former server's address. Such a leader is accepted, as this group after a restore or a new
         // bootstrap, only if no known member responds within the takeover delay.
         var contradicts = identity == Identity ? status.Term < _term && address != Leader : Identity is not null && !isMember;
-        if (contradicts && now - (_contradictedSince ??= now) < TakeoverDelay)
+        var isTooEarly = contradicts && now - (_contradictedSince ??= now) < TakeoverDelay;
+        if (isTooEarly || !IsUsable(address))
         {
             return;
         }
@@ -163,6 +224,59 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
     }
 
+    private void RecordDoubt(string address, RaftStatus status)
+    {
+        if (IsLocal(address))
+        {
+            _hasLocalServerReported = true;
+            EndDoubts();
+        }
+        else if (!_haveDoubtsEnded && ExpectsLocalServer && !status.Configuration.IsEmpty
+            && status.Configuration.Servers.All(server => server.Address != _localAddress))
+        {
+            _doubtful.Add(address);
+        }
+    }
+
+    private void EndDoubts()
+    {
+        _haveDoubtsEnded = true;
+        _doubtful.Clear();
+    }
+
+    private void RecordIdentity(string address, string? identity)
+    {
+        _reportedIdentities.Remove(address);
+        if (identity is not null)
+        {
+            _reportedIdentities.Add(address, identity);
+        }
+
+        // Only what is probed again can be relied on.
+        foreach (var former in _reportedIdentities.Keys.Except(All).ToArray())
+        {
+            _reportedIdentities.Remove(former);
+        }
+
+        // A process belongs to the group whose data it has, whichever leader it has met before.
+        if (_reportedIdentities.TryGetValue(_localAddress, out var own) && own != Identity)
+        {
+            if (Identity is not null)
+            {
+                Leader = null;
+                _members = [];
+                _term = 0;
+            }
+
+            Identity = own;
+        }
+
+        if (Leader is not null && !IsUsable(Leader))
+        {
+            Leader = null;
+        }
+    }
+
     /// <summary>
     /// Records the sender of a response as the leader, if only a leader can produce that response. The sender may differ from
     /// the server that was contacted, because requests are forwarded.
@@ -177,7 +291,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         var address = sender.Path.Address.HasGlobalScope ? sender.Path.Address : localAddress;
         if (address.HasGlobalScope)
         {
-            Leader = address.ToString();
+            PresumeLeader(address.ToString());
         }
     }
 
@@ -194,11 +308,11 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
         if (failure is NotLeader { LeaderAddress: { } leader })
         {
-            Leader = leader;
+            PresumeLeader(leader);
         }
         else if (failure is Overloaded or SessionLimitReached or EnqueueTimedOut or CommandOutOfOrder or CommandNotSupported)
         {
-            Leader ??= address;
+            PresumeLeader(Leader ?? address);
         }
         else if (Leader == address)
         {
@@ -208,4 +322,12 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     /// <summary>Returns whether a server has recently failed to respond.</summary>
     public bool IsAvoided(string address, TimeSpan now) => _avoidedUntil.TryGetValue(address, out var until) && now < until;
+
+    private void PresumeLeader(string address)
+    {
+        if (IsUsable(address))
+        {
+            Leader = address;
+        }
+    }
 }

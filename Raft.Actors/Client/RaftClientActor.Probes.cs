@@ -44,7 +44,7 @@ internal sealed partial class RaftClientActor
 
     private void Refresh()
     {
-        ProbeRound(_servers.Leader is { } leader ? [leader] : _servers.All);
+        ProbeRound(_servers.ToRefresh);
         Timers.StartSingleTimer(
             Tick.Refresh, Tick.Refresh, _servers.IsLocalServerMember ? RefreshIntervalWithLocalServer : RefreshInterval);
     }
@@ -171,7 +171,7 @@ internal sealed partial class RaftClientActor
                 // Any server's mailbox may be full, so an overload says nothing about whether the server is the leader.
                 break;
             case RaftFailure failure:
-                _servers.RecordFailure(probe.Address, failure);
+                _servers.RecordFailedProbe(probe.Address, failure);
                 break;
             default:
                 _servers.RecordTimeout(probe.Address, Now);
@@ -203,7 +203,20 @@ internal sealed partial class RaftClientActor
 
         var before = _servers.Current;
         var identity = _servers.Identity;
+        var wasForeign = _servers.IsForeign(address);
         _servers.RecordStatus(address, status, Now);
+        if (_servers.IsForeign(address))
+        {
+            if (!wasForeign)
+            {
+                _logger.Warning(
+                    "The client of group {Group} stopped using {Address}, where a server of another cluster has responded",
+                    _settings.Group, address);
+            }
+
+            return;
+        }
+
         if (_servers.Leader != address)
         {
             ProbeEach(FindReferrals(address, status));

@@ -104,6 +104,7 @@ public sealed class KnownServersTests
         Server[] latest = [new(new("n3"), n3), new(new("n4"), n4), new(new("n5"), "akka.tcp://raft@n5:1", Suffrage.Nonvoter)];
         Server[] outdated = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
 
+        RecordEmptyLocalServer();
         _servers.RecordStatus(n4, Statuses.Of("n4", RaftRole.Leader, 5, latest), default);
         _servers.RecordStatus(n3, Statuses.Of("n3", RaftRole.Follower, 5, outdated), default);
         _servers.RecordStatus(Contacts[0], Statuses.Of("n1", RaftRole.Leader, 4, outdated), default);
@@ -131,14 +132,107 @@ public sealed class KnownServersTests
         }
 
         _servers.RecordStatus(Contacts[0], other, TimeSpan.FromSeconds(180));
+        _servers.RecordTimeout(Member, TimeSpan.FromSeconds(182));
         _servers.RecordStatus(Contacts[0], other, TimeSpan.FromSeconds(190));
 
         Assert.Equal(Contacts[0], Assert.Single(_servers.Current));
     }
 
+    /// <summary>Each address but the first may pass from one group to the other at any time.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Server_of_another_group_gets_no_request_while_a_server_of_the_known_group_responds(bool isFirstLocal)
+    {
+        Server[] members = [.. Enumerable.Range(1, 3).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];
+        ImmutableArray<string> addresses = [.. members.Select(static member => member.Address)];
+        ClientCall[] calls = [Call(new Apply(new byte[1])), Call(new GetStatus()), Call(new Read("q", ReadConsistency.Stale))];
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var random = new Random(seed);
+            var local = Address.Parse(isFirstLocal ? addresses[0] : "akka://other");
+            var servers = new KnownServers(() => addresses, seed % 3, local);
+            var foreign = new HashSet<string>();
+
+            // A client without a server of its own has only the first leader to go by. Any other may have met the wrong one.
+            if (isFirstLocal && seed % 2 == 0)
+            {
+                Report(2, RaftRole.Leader, isForeign: true, TimeSpan.Zero);
+            }
+
+            Report(0, isFirstLocal ? RaftRole.Follower : RaftRole.Leader, isForeign: false, TimeSpan.Zero);
+            for (var step = 0; step < 40; step++)
+            {
+                var now = TimeSpan.FromSeconds(7 * step);
+                var server = random.Next(3);
+                Report(server, random.Next(2) == 0 ? RaftRole.Leader : RaftRole.Follower, server > 0 && random.Next(2) == 0, now);
+                var hinted = addresses[random.Next(3)];
+                servers.RecordFailure(addresses[0], new NotLeader(new ServerId("any"), hinted));
+                servers.RecordResponse(calls[0], At($"{addresses[random.Next(3)]}/user/raft-g/node"));
+
+                Assert.Equal(new GroupIdentity(1).ToString(), servers.Identity);
+                Assert.All(calls, call => Assert.DoesNotContain(servers.SelectServer(call, now)!, foreign));
+                Assert.All([0, 1, 2], position => Assert.DoesNotContain(servers.At(position)!, foreign));
+            }
+
+            void Report(int server, RaftRole role, bool isForeign, TimeSpan now)
+            {
+                _ = isForeign ? foreign.Add(addresses[server]) : foreign.Remove(addresses[server]);
+                var status = Statuses.Of($"n{server + 1}", role, isForeign ? 9 : 5, members);
+                servers.RecordStatus(addresses[server], status with { Identity = new GroupIdentity(isForeign ? 2UL : 1UL) }, now);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Group_without_the_local_server_is_used_only_once_that_is_found_empty_or_absent(bool isAbsent)
+    {
+        var leader = Statuses.Of("n1", RaftRole.Leader, 2, new Server(new("n1"), Contacts[0])) with { Identity = new(2) };
+        var write = Call(new Apply(new byte[1]));
+        _servers.RecordFailedProbe(Contacts[1], new Unavailable("it is starting"));
+        _servers.RecordStatus(Contacts[0], leader, default);
+        _servers.RecordResponse(write, At($"{Contacts[0]}/user/raft-g/node"));
+        Assert.Equal((Contacts[1], Contacts[1]), (_servers.SelectServer(write, default), _servers.SelectServer(write, default)));
+
+        if (isAbsent)
+        {
+            _servers.RecordTimeout(Contacts[1], default);
+        }
+        else
+        {
+            RecordEmptyLocalServer();
+        }
+
+        _servers.RecordStatus(Contacts[0], leader, default);
+
+        Assert.Equal(Contacts[0], _servers.Leader);
+        Assert.Equal(isAbsent, _servers.ToRefresh.Contains(Contacts[1]));
+    }
+
+    [Fact]
+    public void Group_that_has_replaced_every_member_is_adopted_at_once()
+    {
+        Server[] members = [new(new("n3"), "akka.tcp://raft@n3:1"), new(new("n4"), "akka.tcp://raft@n4:1")];
+        RecordEmptyLocalServer();
+        foreach (var identity in new GroupIdentity[] { new(1), new(2) })
+        {
+            var follower = Statuses.Of("n4", RaftRole.Follower, 2, members) with { Identity = identity };
+            var leader = Statuses.Of("n3", RaftRole.Leader, 2, members) with { Identity = identity };
+            _servers.RecordStatus(members[0].Address, leader, default);
+            _servers.RecordStatus(members[1].Address, follower, default);
+            _servers.RecordStatus(members[0].Address, leader, default);
+
+            Assert.Equal((identity.ToString(), members[0].Address), (_servers.Identity, _servers.Leader));
+        }
+    }
+
     private static ClientCall Call(IRaftRequest request) => new(1, request, SendMode.Sessionless, null, TimeSpan.FromSeconds(1));
 
     private static PathOnlyActorRef At(string path) => new(ActorPath.Parse(path));
+
+    private void RecordEmptyLocalServer() => _servers.RecordStatus(Contacts[1], Statuses.Of("n2", RaftRole.Follower, 0), default);
 
     private sealed class PathOnlyActorRef(ActorPath path) : MinimalActorRef
     {
