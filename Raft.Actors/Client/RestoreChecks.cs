@@ -52,7 +52,7 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
         while (true)
         {
             var members = await client.GetCurrentConfigurationAsync(timeout, cancellationToken).ConfigureAwait(false);
-            var responses = await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, request)))
+            var responses = await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, members, request)))
                 .ConfigureAwait(false);
             var agreed = new List<(Server Server, T Response)>();
             var failures = new List<string>();
@@ -85,7 +85,7 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
         }
     }
 
-    private async Task<object> PollAsync(RaftClient client, Server server, IRaftRequest request)
+    private async Task<object> PollAsync(RaftClient client, Server server, Configuration members, IRaftRequest request)
     {
         // A server that is short of memory pauses for seconds to collect garbage, and its refusal matters most.
         var hasResponded = _neededBytes.Keys.Any(disk => disk.Address == server.Address);
@@ -95,10 +95,9 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
         var advancedAt = client.Time.GetTimestamp();
         do
         {
-            if (response is null
-                && await AskAsync(client, server, new GetLeader(), probeTimeout).ConfigureAwait(false) is not LeaderInfo)
+            if (response is null && await ProbeAsync(client, server, members, probeTimeout).ConfigureAwait(false) is { } absence)
             {
-                return new Unavailable("it is not running, or cannot be reached");
+                return new Unavailable(absence);
             }
 
             response = await AskAsync(client, server, request, AttemptTimeout).ConfigureAwait(false);
@@ -118,6 +117,18 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
         while (client.Time.GetElapsedTime(advancedAt) < timeout);
 
         return new Unavailable($"it made no progress for {timeout.TotalSeconds:0} s");
+    }
+
+    /// <summary>Returns why a member cannot be asked; null if it can.</summary>
+    private async Task<string?> ProbeAsync(RaftClient client, Server server, Configuration members, TimeSpan limit)
+    {
+        if (await AskAsync(client, server, new GetStatus(), limit).ConfigureAwait(false) is not RaftStatus status)
+        {
+            return "it is not running, or cannot be reached";
+        }
+
+        var isMember = status.ServerId == server.Id && (status.Identity.IsNone || status.Identity == members.Identity);
+        return isMember ? null : "another server responds at its address";
     }
 
     /// <summary>Sends a request once, and returns null if there is no response in time.</summary>

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -5,7 +7,14 @@ namespace Raft.Actors.Protocol;
 /// the <see cref="ErasureProgress"/> has nothing pending. A server that can never finish responds with
 /// <see cref="InvalidRequest"/>.
 /// </summary>
-internal sealed record EraseDeleted(long Index) : IRaftRequest;
+internal sealed record EraseDeleted(long Index) : IRaftRequest
+{
+    /// <summary>The server that is meant. Another one may have taken over its address.</summary>
+    [Key(1)] public ServerId Server { get; init; }
+
+    /// <summary>The identity of that server's group.</summary>
+    [Key(2)] public GroupIdentity Group { get; init; }
+}
 
 /// <summary>The response to <see cref="EraseDeleted"/>.</summary>
 /// <param name="Pending">What the server is waiting for; null if it is done.</param>

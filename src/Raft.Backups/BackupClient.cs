@@ -305,6 +305,7 @@ public sealed class BackupClient
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
                     $"the cluster has only the groups {string.Join(", ", _groups.Select(static known => known.Name))}. Add it, "
                     + "or name the groups to restore");
+                await target.RequireOwnLeaderAsync(run.CancellationToken).ConfigureAwait(false);
                 var upload = await run.PlanUploadAsync(group, target.Client).ConfigureAwait(false);
                 var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
                 if (group.IsForWaitingGroup && !configuration.IsAwaitingRestore)

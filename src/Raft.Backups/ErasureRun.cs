@@ -18,6 +18,7 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     {
         try
         {
+            await group.RequireOwnLeaderAsync(cancellationToken).ConfigureAwait(false);
             await EraseAsync(group.Client).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is BackupException or RaftRequestException)
@@ -34,8 +35,10 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     {
         // The configuration may be uncommitted. If it is still the same after the barrier, it has been committed.
         var members = await GetMembersAsync(client).ConfigureAwait(false);
-        var erase = new EraseDeleted((await AskAsync<Applied>(client, new ApplyBarrier()).ConfigureAwait(false)).Index);
-        await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, erase))).ConfigureAwait(false);
+        var barrier = await AskAsync<Applied>(client, new ApplyBarrier()).ConfigureAwait(false);
+        var erase = new EraseDeleted(barrier.Index) { Group = members.Identity };
+        await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, erase with { Server = server.Id })))
+            .ConfigureAwait(false);
         if (!members.Servers.SequenceEqual((await GetMembersAsync(client).ConfigureAwait(false)).Servers))
         {
             throw new BackupException("its members changed meanwhile");

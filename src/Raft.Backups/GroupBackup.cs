@@ -1,9 +1,13 @@
+using Raft.Actors.Common.Dispatch;
+
 namespace Raft.Backups;
 
 /// <summary>Backs up a group as a snapshot of its state machine, whether that is in memory or on disk.</summary>
 internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClient> client)
 {
     private static readonly TimeSpan OpenPollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan StatusPollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan OwnServerTimeout = TimeSpan.FromSeconds(3);
 
     public string Name => name;
 
@@ -30,6 +34,36 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
         return members.Configuration is { Identity.IsNone: false } configuration
             ? configuration
             : throw new RaftRequestException(new Unavailable($"group '{name}' has not been bootstrapped"));
+    }
+
+    /// <summary>
+    /// Requires that the client reaches the leader that this process's server follows, if that server has data. The addresses in
+    /// a copy of a cluster's disks lead to the original, which has the same identity but never contacts the copy.
+    /// </summary>
+    /// <exception cref="BackupException">The server follows another leader, or none.</exception>
+    /// <exception cref="RaftRequestException">The client reaches no leader.</exception>
+    public async Task RequireOwnLeaderAsync(CancellationToken cancellationToken)
+    {
+        var time = Client.Time;
+        var startedAt = time.GetTimestamp();
+        while (await AskOwnServerAsync(cancellationToken).ConfigureAwait(false) is { } response)
+        {
+            if (response is RaftStatus own
+                && (own.Identity.IsNone || await FollowsClientsLeaderAsync(own, cancellationToken).ConfigureAwait(false)))
+            {
+                return;
+            }
+
+            if (time.GetElapsedTime(startedAt) >= Client.Settings.Timeout)
+            {
+                throw new BackupException(
+                    "the contacted server does not follow the leader that responds at its members' addresses, so that may be "
+                    + "another cluster's. The server is down or cut off, was removed, or runs on a copy of that cluster's disks. "
+                    + "See 'raftctl status', and contact a working server of the cluster that you mean");
+            }
+
+            await time.DelayAsync(StatusPollInterval, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Lets the group serve if it is waiting for a restore, and returns whether it was.</summary>
@@ -63,6 +97,12 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
     public Task WriteAsync(BackupRun run) => run.RetryAsync(async attempt =>
     {
         var export = await StateExport.OpenAsync(system, Client, includesSessions: false, attempt, run).ConfigureAwait(false);
+        var response = await AskOwnServerAsync(run.CancellationToken).ConfigureAwait(false);
+        if (response is RaftStatus { Identity.IsNone: false } own && own.Identity != export.Group)
+        {
+            throw new RaftRequestException(new Unavailable("another cluster has responded at the address of one of its servers"));
+        }
+
         var status = await export.TryAskAsync<RaftStatus>(new GetStatus(), run.CancellationToken).ConfigureAwait(false);
         await run.BeginPartAsync(export).ConfigureAwait(false);
         long? lastOffset = null;
@@ -75,4 +115,31 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
 
         await run.CompleteAsync(export, run.Current with { LastOffset = lastOffset }).ConfigureAwait(false);
     });
+
+    /// <summary>Returns whether a server that has data follows the leader that the client reaches.</summary>
+    private async Task<bool> FollowsClientsLeaderAsync(RaftStatus own, CancellationToken cancellationToken)
+    {
+        // The first request leads the client to the leader, which then gets the second.
+        var leader = await Client.RequestAsync<LeaderVerified>(new VerifyLeader(), null, cancellationToken).ConfigureAwait(false);
+        var configuration = await GetConfigurationAsync(cancellationToken).ConfigureAwait(false);
+        return own.Identity == configuration.Identity && own.Term == leader.Term && !own.LeaderId.IsNone;
+    }
+
+    /// <summary>Returns the status of this process's server, or a failure; null if the process has no server.</summary>
+    private async Task<object?> AskOwnServerAsync(CancellationToken cancellationToken)
+    {
+        if (RaftExtension.Get(system).Servers.Find(started => started.Settings.Group == name) is not { } server)
+        {
+            return null;
+        }
+
+        try
+        {
+            return await server.Actor.AskRemoteAsync(new GetStatus(), OwnServerTimeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return new Unavailable("it does not respond");
+        }
+    }
 }

@@ -40,7 +40,15 @@ internal sealed class Erasure(
     /// <summary>Takes the next step, and reports what is pending.</summary>
     public void OnRequest(EraseDeleted request)
     {
-        if (!state.Settings.Snapshots.IsEnabled)
+        // An empty member has no identity until it has caught up.
+        var isOtherGroup = !state.Identity.Group.IsNone && request.Group != state.Identity.Group;
+        if (request.Server != state.Self || isOtherGroup)
+        {
+            output.Reply(new InvalidRequest(
+                $"another server responds at its address, {state.Self} of the group with identity {state.Identity.Group}; start "
+                + $"{request.Server}, or remove it and delete its directory"));
+        }
+        else if (!state.Settings.Snapshots.IsEnabled)
         {
             output.Reply(new InvalidRequest("its log is never compacted, because raft.snapshots.plugin = none"));
         }

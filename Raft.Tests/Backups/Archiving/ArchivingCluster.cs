@@ -75,6 +75,17 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
         return this;
     }
 
+    /// <summary>Stops a server, and starts it again in a new runtime, whose clients know nothing yet.</summary>
+    public async Task RestartServerAsync(int server)
+    {
+        await Servers[server].DisposeAsync();
+        Servers[server] = StartProcess($"server-id = n{server}", $"n{server}");
+    }
+
+    public string AddressOf(int server) => $"akka.tcp://raft@127.0.0.1:{_ports[server]}";
+
+    public string DiskOf(string id) => _directory[id];
+
     public RaftRuntime StartClient() => StartProcess("client-only = on", "client");
 
     public async Task StopAsync()
@@ -207,8 +218,7 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     {
         Groups(raft);
         raft.WrapBackupStore = store => new BreakableStore(store, () => _isStoreBroken);
-        var servers = _ports.Select(
-            static (port, id) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
+        var servers = Enumerable.Range(0, size).Select(server => $$"""{ id = n{{server}}, address = "{{AddressOf(server)}}" }""");
         var timeout = ClientTimeout;
         raft.ConfigureClients(client => client with { Timeout = timeout }).AddHocon($$"""
             akka.loglevel = {{(Loggers is null ? "OFF" : "WARNING")}}

@@ -411,7 +411,7 @@ internal static class Samples
         ("WitnessState", new WitnessState(IncludesSessions: true) { Exporter = new ServerId("n2"), Export = 7 }),
         ("StateWitnessed", new StateWitnessed(131, 3, new Configuration([new Server(new ServerId("n2"), "akka.tcp://r@b:1")]))),
         ("ReadWitness", new ReadWitness(131)),
-        ("EraseDeleted", new EraseDeleted(131)),
+        ("EraseDeleted", new EraseDeleted(131) { Server = new ServerId("n2"), Group = new GroupIdentity(7) }),
         ("EraseResults", new EraseResults(131)),
         ("ErasureProgress", new ErasureProgress("a snapshot")),
         ("WitnessReport", new WitnessReport(new JournalIdentity(9), true, false) { Hash = new StateHash(1, 2) }),
