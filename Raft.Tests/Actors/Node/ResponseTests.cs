@@ -14,6 +14,10 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Admission = new AdmissionSettings { MaxCommandsInFlight = 500, MaxCommandsWaiting = 500 },
+
+        // A server whose every write is reported as failed campaigns in each incarnation, and spoils the others' elections. Its
+        // backoff must grow until they get a turn, which it does only if the maximum outlasts an election timeout.
+        RestartMaxBackoff = TimeSpan.FromSeconds(5),
     };
 
     [Fact]
