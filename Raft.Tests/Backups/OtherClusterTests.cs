@@ -107,7 +107,10 @@ public sealed class OtherClusterTests : IAsyncLifetime, IAsyncDisposable
     /// <summary>Starts another cluster of one server, with the ID and the address of production's first.</summary>
     private async Task<ArchivingCluster> ReplaceFirstServerAsync()
     {
-        await _production.Runtime.DisposeAsync();
+        var identity = (await _production.StatusAsync()).Identity;
+
+        // A leader could otherwise reach the new server while that is empty, and take it for a member with a new disk.
+        await Task.WhenAll(_production.Servers.Select(static server => server.DisposeAsync().AsTask()));
         _other = new ArchivingCluster { Settings = $$"""servers = [{ id = n0, address = "{{_production.AddressOf(0)}}" }]""" };
         await _other.Start().WriteAsync("foreign");
 
@@ -118,6 +121,8 @@ public sealed class OtherClusterTests : IAsyncLifetime, IAsyncDisposable
             await ReadNotesAsync(_other.Runtime);
         }
 
+        Assert.NotEqual(identity, (await _other.StatusAsync()).Identity);
+        await _production.RestartServerAsync(2);
         await _production.RestartServerAsync(1);
         return _other;
     }
