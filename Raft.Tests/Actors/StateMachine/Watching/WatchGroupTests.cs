@@ -161,21 +161,4 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
                 server => address.Contains(server.Id.Value, StringComparison.Ordinal))?.Supervisor ?? Sys.DeadLetters,
             7)));
     }
-
-    /// <summary>A state machine wrapper that publishes each command to a feed as a change of one key.</summary>
-    private sealed class PublishingMachine(IStateMachine inner, ChangeFeed feed) : IStateMachine
-    {
-        public object? Apply(in Command command)
-        {
-            var result = inner.Apply(in command);
-            feed.Applied(command, new KeyChange(command.Revision, new byte[] { 1 }, command.Bytes.ToArray()));
-            return result;
-        }
-
-        public object? Query(object query) => inner.Query(query);
-
-        public IStateMachineSnapshot TakeSnapshot() => inner.TakeSnapshot();
-
-        public IStateMachineRestore BeginRestore() => inner.BeginRestore();
-    }
 }
