@@ -13,7 +13,7 @@ public enum InvoiceStatus
     Void,
 }
 
-/// <summary>What callers see of an invoice. It stays the same when the stored row is migrated.</summary>
+/// <summary>An invoice as callers see it. It stays the same when the stored row is migrated.</summary>
 public sealed record InvoiceView(long Number, decimal Total, DateTimeOffset Issued, DateTimeOffset? Due, InvoiceStatus Status);
 
 public sealed record InvoiceList(IReadOnlyList<InvoiceView> Invoices, string? Next);
