@@ -127,16 +127,20 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Whether an attempt may have taken effect, or still may.</summary>
     public bool MayHaveBeenApplied => (_hasUnknownOutcome || _attemptsInFlight > 0) && _rules.Effect != RequestEffect.None;
 
-    /// <summary>Returns the request of an attempt. The server learns when its caller stops waiting.</summary>
-    public IRaftRequest CreateAttempt(TimeSpan now)
+    /// <summary>
+    /// Returns the request of an attempt. The server learns which group is meant, and when its caller stops waiting.
+    /// </summary>
+    public IRaftRequest CreateAttempt(TimeSpan now, GroupIdentity group)
     {
         var remaining = Deadline > now ? Deadline - now : TimeSpan.Zero;
         return _request switch
         {
-            Read read => read with { Id = ReadId, Timeout = read.Timeout <= remaining ? read.Timeout : remaining },
+            Read read =>
+                read with { Group = group, Id = ReadId, Timeout = read.Timeout <= remaining ? read.Timeout : remaining },
             Apply apply when Session is not null && OnOverload != OverloadPolicy.Overtake =>
-                apply with { Session = Session, Timeout = remaining },
-            _ => Request,
+                apply with { Group = group, Session = Session, Timeout = remaining },
+            GroupBoundRequest => (GroupBoundRequest)Request with { Group = group },
+            _ => _request,
         };
     }
 

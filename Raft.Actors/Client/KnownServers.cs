@@ -16,8 +16,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
 
-    // The group identity that each responding server has last reported. Empty servers have none.
-    private readonly Dictionary<string, string> _reportedIdentities = [];
+    // The group identity that each responding server, or its leader for it, has last reported. Empty servers have none.
+    private readonly Dictionary<string, GroupIdentity> _reportedIdentities = [];
 
     // While the local server reads its journal, it cannot say which group is its own. These servers' groups do not list it.
     private readonly HashSet<string> _doubtful = [];
@@ -39,10 +39,10 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     public string? Leader { get; private set; }
 
     /// <summary>
-    /// The group's identity, which changes when it is bootstrapped again; null until a leader or the local server has reported
-    /// it.
+    /// The group's identity, which changes when it is bootstrapped again; none until a leader or the local server has reported
+    /// it. Each request names it (<see cref="GroupBoundRequest"/>).
     /// </summary>
-    public string? Identity { get; private set; }
+    public GroupIdentity Identity { get; private set; }
 
     /// <summary>The addresses of the servers that receive requests.</summary>
     public ImmutableArray<string> Current => _members.IsEmpty ? contacts() : _members;
@@ -83,7 +83,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// Returns whether an address now belongs to another group of the same name, as when a dead server's IP address is reused.
     /// Once no server of the known group responds any more, the other one may be its successor instead.
     /// </summary>
-    public bool IsForeign(string address) => Identity is not null
+    public bool IsForeign(string address) => !Identity.IsNone
         && _reportedIdentities.TryGetValue(address, out var reported) && reported != Identity
         && _reportedIdentities.ContainsValue(Identity);
 
@@ -98,6 +98,12 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         if (Leader is not null && call.IsForLeader)
         {
             return Leader;
+        }
+
+        // Any group would serve a request that names none, and only the local server is sure to be in the right one.
+        if (Identity.IsNone && ExpectsLocalServer && !_haveDoubtsEnded)
+        {
+            return _localAddress;
         }
 
         var all = ListUsable();
@@ -180,7 +186,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     public void RecordStatus(string address, RaftStatus status, TimeSpan now)
     {
         _avoidedUntil.Remove(address);
-        var identity = status.Identity.IsNone ? null : status.Identity.ToString();
+        var identity = status.Identity;
         RecordDoubt(address, status);
         RecordIdentity(address, identity);
         var isMember = Current.Contains(address);
@@ -198,7 +204,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         // A leader with an older term may have been deposed, and a leader with another identity may belong to a different
         // group that now uses a former server's address. Such a leader is accepted, as this group after a restore or a new
         // bootstrap, only if no known member responds within the takeover delay.
-        var contradicts = identity == Identity ? status.Term < _term && address != Leader : Identity is not null && !isMember;
+        var contradicts = identity == Identity ? status.Term < _term && address != Leader : !Identity.IsNone && !isMember;
         var isTooEarly = contradicts && now - (_contradictedSince ??= now) < TakeoverDelay;
         if (isTooEarly || !IsUsable(address))
         {
@@ -209,6 +215,14 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         Leader = address;
         Identity = identity;
         _term = status.Term;
+
+        // Followers are rarely probed. Each counts as responding until its probe fails, or a stranger at the leader's address
+        // would pass for the group's successor.
+        foreach (var member in status.Configuration.Servers)
+        {
+            _reportedIdentities.TryAdd(member.Address, identity);
+        }
+
         if (FollowsMembership)
         {
             // A nonvoter may be lagging or distant, so it receives requests only if it is listed in the contacts.
@@ -244,10 +258,10 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         _doubtful.Clear();
     }
 
-    private void RecordIdentity(string address, string? identity)
+    private void RecordIdentity(string address, GroupIdentity identity)
     {
         _reportedIdentities.Remove(address);
-        if (identity is not null)
+        if (!identity.IsNone)
         {
             _reportedIdentities.Add(address, identity);
         }
@@ -261,7 +275,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         // A process belongs to the group whose data it has, whichever leader it has met before.
         if (_reportedIdentities.TryGetValue(_localAddress, out var own) && own != Identity)
         {
-            if (Identity is not null)
+            if (!Identity.IsNone)
             {
                 Leader = null;
                 _members = [];

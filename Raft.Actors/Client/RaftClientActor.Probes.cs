@@ -225,7 +225,7 @@ internal sealed partial class RaftClientActor
 
         _isViewSuspect = false;
         WatchLeader();
-        if (identity is not null && identity != _servers.Identity)
+        if (!identity.IsNone && identity != _servers.Identity)
         {
             _logger.Warning(
                 "Group {Group} was bootstrapped again: its identity changed from {Old} to {New}, and its leader is {Leader}",

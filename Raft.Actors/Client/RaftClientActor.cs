@@ -171,7 +171,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         if (_session.Id > 0 && _servers.Leader is { } leader)
         {
-            _resolve(leader).Tell(new CloseSession(_session.Id), ActorRefs.NoSender);
+            _resolve(leader).Tell(new CloseSession(_session.Id) { Group = _servers.Identity }, ActorRefs.NoSender);
         }
     }
 
@@ -253,7 +253,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         Schedule(call, now + _settings.AttemptTimeout);
         ScheduleCheck();
         WatchLeader();
-        ResolveForCalls(address).Tell(call.CreateAttempt(now), call.ReplyTo);
+        ResolveForCalls(address).Tell(call.CreateAttempt(now, _servers.Identity), call.ReplyTo);
     }
 
     /// <summary>Resolves a server, and keeps the reference for the next calls until that server has stopped.</summary>

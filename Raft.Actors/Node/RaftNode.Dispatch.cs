@@ -36,7 +36,13 @@ internal sealed partial class RaftNode
     {
         _state.Role = RaftRole.Follower;
         _state.Leader.Set(default);
-        Become(behaviour);
+        Become(message =>
+        {
+            if (!TryRefuseForOtherGroup(message))
+            {
+                behaviour(message);
+            }
+        });
     }
 
     /// <summary>Wraps a role, so that it gets only well-formed messages from servers of its own group.</summary>
@@ -44,6 +50,11 @@ internal sealed partial class RaftNode
 
     private void ValidateAndDeliver(object message, UntypedReceive role)
     {
+        if (TryRefuseForOtherGroup(message))
+        {
+            return;
+        }
+
         var wasSolicited = false;
         if (message is ResponseReceived received)
         {

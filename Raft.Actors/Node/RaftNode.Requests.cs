@@ -88,6 +88,30 @@ internal sealed partial class RaftNode
         }
     }
 
+    /// <summary>Refuses a request that names another group, and returns whether it has.</summary>
+    private bool TryRefuseForOtherGroup(object message)
+    {
+        if (message is not GroupBoundRequest { Group.IsNone: false } request)
+        {
+            return false;
+        }
+
+        if (request.RefusalBy(_state.Identity.Group) is { } refusal)
+        {
+            _output.Reply(refusal);
+            return true;
+        }
+
+        // An empty server may yet join any group. It only says that it is empty, because a read could wait until it has joined.
+        if (_state.Identity.Group.IsNone && request is not (GetStatus or GetLeader or GetConfiguration))
+        {
+            Refuse(request);
+            return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Resolves the start index for a watcher that wants only future changes.</summary>
     private void OnWatchFromNow()
     {

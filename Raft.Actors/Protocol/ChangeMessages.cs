@@ -16,7 +16,7 @@ namespace Raft.Actors.Protocol;
 /// machine does not publish changes. Continue from <see cref="ChangesRead.Next"/>, on this or another server, to receive
 /// every change exactly once. Changes are pulled, so a slow reader costs the server no memory.
 /// </remarks>
-internal sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaftRequest
+internal sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : GroupBoundRequest
 {
     /// <summary>The upper limit of <see cref="Wait"/>: one minute. Longer values are capped.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);

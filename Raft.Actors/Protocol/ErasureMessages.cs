@@ -27,4 +27,4 @@ internal sealed record ErasureProgress(string? Pending) : IRaftReply
 /// Makes all replicas drop the results that sessions retain from entries up to a log index. Those commands are still
 /// deduplicated, and a retry gets <see cref="ResultNotRetained"/>. The response is <see cref="Applied"/>.
 /// </summary>
-internal sealed record EraseResults(long Index) : IRaftRequest;
+internal sealed record EraseResults(long Index) : GroupBoundRequest;

@@ -6,4 +6,4 @@ namespace Raft.Actors.Protocol;
 /// </summary>
 /// <param name="BaseAfter">A committed index after which the archive needs a base; 0 if it needs none.</param>
 /// <param name="IsRepair">Whether it needs that base because a replay of the earlier objects has failed.</param>
-internal sealed record WakeArchiver(long BaseAfter = 0, bool IsRepair = false) : IRaftRequest;
+internal sealed record WakeArchiver(long BaseAfter = 0, bool IsRepair = false) : GroupBoundRequest;

@@ -24,7 +24,7 @@ public interface IRaftReply;
 /// <c>raft.types</c>. Like any message, an object must not change after it is sent to an actor. The methods of
 /// <see cref="RaftClient"/> copy it.
 /// </param>
-public sealed record Apply(object Command) : IRaftRequest
+public sealed record Apply(object Command) : GroupBoundRequest
 {
     private const int MaxKeyLength = 512;
 
@@ -168,7 +168,7 @@ public enum ReadConsistency : byte
 /// The query: bytes, or an object of a type listed in <c>raft.types</c>, as for <see cref="Apply"/>.
 /// </param>
 /// <param name="Consistency">The consistency level. The default is <see cref="ReadConsistency.Linearizable"/>.</param>
-public sealed record Read(object Query, ReadConsistency Consistency = ReadConsistency.Linearizable) : IRaftRequest
+public sealed record Read(object Query, ReadConsistency Consistency = ReadConsistency.Linearizable) : GroupBoundRequest
 {
     /// <summary>The query. Bytes are a copy of those that were given.</summary>
     public object Query { get; init => field = OwnedBytes.TryCopy(value) ?? value; } = OwnedBytes.TryCopy(Query) ?? Query;

@@ -9,7 +9,7 @@ namespace Raft.Messages;
 /// <see cref="IntegrityStatus.LastCheck"/> once the replicas have reported their hashes. A replica with its
 /// state on disk first reads all of it, to find damage.
 /// </summary>
-public sealed record VerifyReplicas : IRaftRequest
+public sealed record VerifyReplicas : GroupBoundRequest
 {
     /// <summary>
     /// The repair source: the voter whose state replaces all states that differ from it; none by default. The leader rejects

@@ -8,7 +8,7 @@ namespace Raft.Messages;
 /// <see cref="ConfigurationRefused"/>.
 /// </summary>
 /// <param name="Server">The server to add, change or remove.</param>
-public abstract record MembershipRequest(ServerId Server) : IRaftRequest
+public abstract record MembershipRequest(ServerId Server) : GroupBoundRequest
 {
     /// <summary>
     /// The index of the configuration that the change is based on (<c>prevIndex</c> in hashicorp/raft). The change is refused
@@ -59,7 +59,7 @@ public sealed record RemoveServer(ServerId Server) : MembershipRequest(Server);
 /// <summary>
 /// Requests a node's current configuration. Any node responds immediately with <see cref="ConfigurationInfo"/>.
 /// </summary>
-public sealed record GetConfiguration : IRaftRequest;
+public sealed record GetConfiguration : GroupBoundRequest;
 
 /// <summary>
 /// The response to <see cref="GetConfiguration"/>: the node's current configuration, which may lag behind the leader's.

@@ -6,7 +6,7 @@ namespace Raft.Messages;
 /// Waits until the leader has applied all earlier log entries. The response is <see cref="Applied"/> with no result, or a
 /// <see cref="RaftFailure"/>.
 /// </summary>
-public sealed record ApplyBarrier : IRaftRequest
+public sealed record ApplyBarrier : GroupBoundRequest
 {
     /// <summary>How long the barrier may wait to be accepted into the log; see <see cref="Apply.EnqueueTimeout"/>.</summary>
     [Key(0)] public TimeSpan? EnqueueTimeout { get; init; }
@@ -16,10 +16,10 @@ public sealed record ApplyBarrier : IRaftRequest
 /// Verifies that the receiving node is still the leader. The response is <see cref="LeaderVerified"/> once a quorum has
 /// confirmed its leadership after the request arrived, or a <see cref="RaftFailure"/>.
 /// </summary>
-public sealed record VerifyLeader : IRaftRequest;
+public sealed record VerifyLeader : GroupBoundRequest;
 
 /// <summary>Requests the current leader. Any node responds immediately with <see cref="LeaderInfo"/>.</summary>
-public sealed record GetLeader : IRaftRequest;
+public sealed record GetLeader : GroupBoundRequest;
 
 /// <summary>
 /// Shuts the node down gracefully. The node responds to its pending requests, and then with <see cref="ShutdownComplete"/>. A

@@ -7,7 +7,7 @@ namespace Raft.Messages;
 /// response is <see cref="SessionRegistered"/> or a <see cref="RaftFailure"/>. If the response is lost, the unused session
 /// eventually expires.
 /// </summary>
-public sealed record RegisterSession : IRaftRequest
+public sealed record RegisterSession : GroupBoundRequest
 {
     /// <summary>The maximum time to wait for admission to the log; see <see cref="Apply.EnqueueTimeout"/>.</summary>
     [Key(0)] public TimeSpan? EnqueueTimeout { get; init; }
@@ -22,14 +22,14 @@ public sealed record RegisterSession : IRaftRequest
 /// The lowest sequence number (at least 1) whose result the client may still request. Commands with a lower number are no
 /// longer applied.
 /// </param>
-public sealed record KeepSessionAlive(long SessionId, long LowestPendingSequence) : IRaftRequest;
+public sealed record KeepSessionAlive(long SessionId, long LowestPendingSequence) : GroupBoundRequest;
 
 /// <summary>
 /// Closes a session and discards its retained results. The response is <see cref="SessionClosed"/>, even if the session has
 /// already ended.
 /// </summary>
 /// <param name="SessionId">The ID of the session.</param>
-public sealed record CloseSession(long SessionId) : IRaftRequest;
+public sealed record CloseSession(long SessionId) : GroupBoundRequest;
 
 /// <summary>The response to a successful <see cref="RegisterSession"/>.</summary>
 /// <param name="SessionId">The ID of the session, which is the index of the entry that registered it.</param>

@@ -12,7 +12,7 @@ namespace Raft.Messages;
 /// <para>The leader accepts it only if its own state machine and those of all other voters throw at exactly this entry, no
 /// server has applied the entry, and every server has announced that it supports skip entries.</para>
 /// </remarks>
-public sealed record SkipEntry(long Index, long Term) : IRaftRequest;
+public sealed record SkipEntry(long Index, long Term) : GroupBoundRequest;
 
 /// <summary>
 /// The response to a successful <see cref="SkipEntry"/>. The skip is committed, and no server will apply the entry.

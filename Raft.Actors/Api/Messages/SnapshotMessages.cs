@@ -6,7 +6,7 @@ namespace Raft.Messages;
 /// Takes a snapshot on the receiving node now, regardless of its thresholds (dissertation 5). Any node accepts it. The
 /// response is <see cref="SnapshotTaken"/> once the snapshot is complete, or <see cref="SnapshotNotTaken"/>.
 /// </summary>
-public sealed record TakeSnapshot : IRaftRequest;
+public sealed record TakeSnapshot : GroupBoundRequest;
 
 /// <summary>The response to a successful <see cref="TakeSnapshot"/>. The snapshot is complete and durable.</summary>
 /// <param name="Index">The index of the last entry included in the snapshot.</param>

@@ -3,7 +3,7 @@ using MessagePack;
 namespace Raft.Messages;
 
 /// <summary>Requests a node's status. Any node responds immediately with <see cref="RaftStatus"/>.</summary>
-public sealed record GetStatus : IRaftRequest;
+public sealed record GetStatus : GroupBoundRequest;
 
 /// <summary>A server's role (dissertation, figure 3.3, with the pre-vote of 9.6).</summary>
 public enum RaftRole : byte

@@ -10,7 +10,7 @@ namespace Raft.Messages;
 /// If the target has not become leader within an election timeout, the leader resumes. The leader responds with
 /// <see cref="LeadershipTransferred"/> or <see cref="LeadershipTransferFailed"/>.
 /// </remarks>
-public sealed record TransferLeadership(ServerId To = default) : IRaftRequest;
+public sealed record TransferLeadership(ServerId To = default) : GroupBoundRequest;
 
 /// <summary>The response to a successful <see cref="TransferLeadership"/>.</summary>
 /// <param name="LeaderId">The new leader. It is almost always the requested server.</param>

@@ -35,6 +35,7 @@ internal static class RequestFormat
             writer.OptionalText(message.TraceParent);
             writer.Bool(message.IsFromEffect);
             writer.Duration(message.Timeout);
+            writer.Group(message.Group);
         }
     }
 
@@ -62,6 +63,7 @@ internal static class RequestFormat
             TraceParent = reader.TraceParent(),
             IsFromEffect = reader.Bool(),
             Timeout = reader.Duration(),
+            Group = reader.Group(),
         };
     }
 
@@ -81,6 +83,7 @@ internal static class RequestFormat
             writer.Duration(message.Timeout);
             writer.Index(message.Id);
             writer.OptionalText(message.TraceParent);
+            writer.Group(message.Group);
         }
     }
 
@@ -103,6 +106,7 @@ internal static class RequestFormat
             Timeout = timeout,
             Id = reader.Index(),
             TraceParent = reader.TraceParent(),
+            Group = reader.Group(),
         };
     }
 

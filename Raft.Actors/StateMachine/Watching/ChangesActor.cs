@@ -82,7 +82,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
             return;
         }
 
-        var pending = new PendingRead(Sender, read.Prefix) { From = read.From };
+        var pending = new PendingRead(Sender, read) { From = read.From };
         if (TryRespond(pending, out var more))
         {
             return;
@@ -182,7 +182,16 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         _batch.Clear();
         do
         {
-            var state = feed.Take(pending.From, pending.Prefix.Span, MaxBytesPerResponse, _batch, out more, out var next);
+            var prefix = pending.Request.Prefix.Span;
+            var state = feed.Take(pending.From, prefix, MaxBytesPerResponse, _batch, out more, out var next);
+
+            // A feed learns its group before its first change, so this is checked after the changes have been taken.
+            if (pending.Request.RefusalBy(feed.Group) is { } refusal)
+            {
+                pending.Client.Tell(refusal, Self);
+                return true;
+            }
+
             if (state == FeedState.Compacted)
             {
                 pending.Client.Tell(new ChangesCompacted(feed.CompactedIndex), Self);
@@ -217,11 +226,11 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         }
     }
 
-    private sealed class PendingRead(IActorRef client, ReadOnlyMemory<byte> prefix)
+    private sealed class PendingRead(IActorRef client, ReadChanges request)
     {
         public IActorRef Client => client;
 
-        public ReadOnlyMemory<byte> Prefix => prefix;
+        public ReadChanges Request => request;
 
         public long From { get; set; }
 

@@ -17,6 +17,7 @@ public sealed class KnownServersTests
     public void Server_that_responds_to_a_command_receives_later_commands()
     {
         var (write, read) = (Call(new Apply(new byte[1])), Call(new Read("q", ReadConsistency.Stale)));
+        RecordEmptyLocalServer();
         Assert.Equal((Contacts[0], Contacts[1]), (_servers.SelectServer(write, default), _servers.SelectServer(write, default)));
         _servers.RecordResponse(write, At("akka.tcp://raft@n3:1/user/raft-g/node"));
         Assert.Equal("akka.tcp://raft@n3:1", _servers.SelectServer(write, default));
@@ -52,6 +53,7 @@ public sealed class KnownServersTests
     public void Read_that_needs_no_leader_goes_to_the_local_server_first(ReadConsistency consistency, int first)
     {
         var read = Call(new Read("q", consistency));
+        RecordEmptyLocalServer();
         _servers.RecordResponse(Call(new Apply(new byte[1])), At($"{Contacts[0]}/user/raft-g/node"));
 
         Assert.Equal(Contacts[first], _servers.SelectServer(read, default));
@@ -64,6 +66,7 @@ public sealed class KnownServersTests
     {
         var (first, second) = (Call(new ReadChanges(1, default)), Call(new ReadChanges(1, default)));
         second.OnSent(Contacts[1], default);
+        RecordEmptyLocalServer();
         _servers.RecordTimeout(Contacts[0], default);
 
         Assert.Equal([Contacts[1]], ChosenServers(first, 29));
@@ -85,6 +88,7 @@ public sealed class KnownServersTests
     [Fact]
     public void Watches_that_poll_in_lockstep_each_reach_every_server()
     {
+        RecordEmptyLocalServer();
         var polled = Enumerable.Range(0, 2).SelectMany(round => Enumerable.Range(0, 2).Select(watch =>
         {
             var poll = new ClientCall(1, new ReadChanges(1, default), SendMode.Immediate, null, default)
@@ -170,7 +174,7 @@ public sealed class KnownServersTests
                 servers.RecordFailure(addresses[0], new NotLeader(new ServerId("any"), hinted));
                 servers.RecordResponse(calls[0], At($"{addresses[random.Next(3)]}/user/raft-g/node"));
 
-                Assert.Equal(new GroupIdentity(1).ToString(), servers.Identity);
+                Assert.Equal(new GroupIdentity(1), servers.Identity);
                 Assert.All(calls, call => Assert.DoesNotContain(servers.SelectServer(call, now)!, foreign));
                 Assert.All([0, 1, 2], position => Assert.DoesNotContain(servers.At(position)!, foreign));
             }
@@ -212,6 +216,22 @@ public sealed class KnownServersTests
     }
 
     [Fact]
+    public void Only_the_local_server_gets_requests_until_the_groups_identity_is_known()
+    {
+        Server[] members = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
+        var call = Call(new GetStatus());
+        _servers.RecordFailedProbe(Contacts[1], new Unavailable("it is starting"));
+        Assert.Equal([Contacts[1]], ChooseTwice());
+
+        _servers.RecordStatus(Contacts[0], Statuses.Of("n1", RaftRole.Leader, 2, members) with { Identity = new(1) }, default);
+
+        Assert.Equal(Contacts, ChooseTwice());
+
+        string[] ChooseTwice() =>
+            [.. new[] { call, call }.Select(next => _servers.SelectServer(next, default)!).Distinct().Order()];
+    }
+
+    [Fact]
     public void Group_that_has_replaced_every_member_is_adopted_at_once()
     {
         Server[] members = [new(new("n3"), "akka.tcp://raft@n3:1"), new(new("n4"), "akka.tcp://raft@n4:1")];
@@ -224,7 +244,7 @@ public sealed class KnownServersTests
             _servers.RecordStatus(members[1].Address, follower, default);
             _servers.RecordStatus(members[0].Address, leader, default);
 
-            Assert.Equal((identity.ToString(), members[0].Address), (_servers.Identity, _servers.Leader));
+            Assert.Equal((identity, members[0].Address), (_servers.Identity, _servers.Leader));
         }
     }
 

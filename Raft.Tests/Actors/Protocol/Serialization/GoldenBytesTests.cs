@@ -41,6 +41,21 @@ public sealed class GoldenBytesTests
     }
 
     [Fact]
+    public void Every_request_keeps_its_groups_identity_on_the_network()
+    {
+        var serializer = new RaftMessageSerializer(null!, Samples.Codec);
+        var group = new GroupIdentity(new UInt128(7, 9));
+        var requests = Samples.All.Select(static sample => sample.Message).OfType<GroupBoundRequest>().ToList();
+
+        Assert.NotEmpty(requests);
+        Assert.All(requests, request =>
+        {
+            var read = serializer.FromBinary(serializer.ToBinary(request with { Group = group }), serializer.Manifest(request));
+            Assert.Equal(group, ((GroupBoundRequest)read).Group);
+        });
+    }
+
+    [Fact]
     public void Configuration_serializes_to_and_from_its_golden_bytes()
     {
         var encoded = ConfigurationCodec.Encode(Samples.Configuration);
