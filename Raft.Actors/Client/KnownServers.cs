@@ -18,16 +18,13 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     // The group identity that each responding server, or its leader for it, has last reported. Empty servers have none.
     private readonly Dictionary<string, GroupIdentity> _reportedIdentities = [];
-
-    // While the local server reads its journal, it cannot say which group is its own. These servers' groups do not list it.
-    private readonly HashSet<string> _doubtful = [];
     private readonly string _localAddress = localAddress.ToString();
     private ImmutableArray<string> _members = [];
     private long _term;
     private TimeSpan? _contradictedSince;
     private int _next = next;
     private bool _hasLocalServerReported;
-    private bool _haveDoubtsEnded;
+    private bool _isLocalServerDown;
 
     /// <summary>
     /// Whether the leader's configuration replaces the contacts. False if the contacts are maintained externally, by
@@ -76,6 +73,12 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>Whether a contact is in the client's own process, and has not reported its status yet.</summary>
     private bool ExpectsLocalServer => !_hasLocalServerReported && FollowsMembership && contacts().Contains(_localAddress);
 
+    /// <summary>
+    /// Whether only the local server may get requests. It cannot say which group is its own until it has read its journal, and
+    /// any group would serve a request that names none.
+    /// </summary>
+    private bool IsWaitingForLocalServer => Identity.IsNone && !_isLocalServerDown && ExpectsLocalServer;
+
     /// <summary>Returns whether an address is that of the client's own process.</summary>
     public bool IsLocal(string address) => address == _localAddress;
 
@@ -98,12 +101,6 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         if (Leader is not null && call.IsForLeader)
         {
             return Leader;
-        }
-
-        // Any group would serve a request that names none, and only the local server is sure to be in the right one.
-        if (Identity.IsNone && ExpectsLocalServer && !_haveDoubtsEnded)
-        {
-            return _localAddress;
         }
 
         var all = ListUsable();
@@ -134,7 +131,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     private ImmutableArray<string> ListUsable() => Current.RemoveAll(address => !IsUsable(address));
 
-    private bool IsUsable(string address) => !IsForeign(address) && !_doubtful.Contains(address);
+    private bool IsUsable(string address) => IsWaitingForLocalServer ? IsLocal(address) : !IsForeign(address);
 
     private int RankOf(string address)
     {
@@ -173,7 +170,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         // A server that is starting refuses the probe at once. If there is none, or it stays down, waiting cannot help.
         if (IsLocal(address) && failure is null or Unavailable { OnlyRestartHelps: true })
         {
-            EndDoubts();
+            _isLocalServerDown = true;
         }
 
         RecordFailure(address, failure);
@@ -187,7 +184,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     {
         _avoidedUntil.Remove(address);
         var identity = status.Identity;
-        RecordDoubt(address, status);
+        _hasLocalServerReported |= IsLocal(address);
         RecordIdentity(address, identity);
         var isMember = Current.Contains(address);
         if (isMember && identity == Identity && status.Term >= _term)
@@ -236,26 +233,6 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
                     .Select(static server => server.Address),
             ];
         }
-    }
-
-    private void RecordDoubt(string address, RaftStatus status)
-    {
-        if (IsLocal(address))
-        {
-            _hasLocalServerReported = true;
-            EndDoubts();
-        }
-        else if (!_haveDoubtsEnded && ExpectsLocalServer && !status.Configuration.IsEmpty
-            && status.Configuration.Servers.All(server => server.Address != _localAddress))
-        {
-            _doubtful.Add(address);
-        }
-    }
-
-    private void EndDoubts()
-    {
-        _haveDoubtsEnded = true;
-        _doubtful.Clear();
     }
 
     private void RecordIdentity(string address, GroupIdentity identity)

@@ -31,6 +31,7 @@ public sealed class KnownServersTests
     [Fact]
     public void Server_that_confirms_its_leadership_receives_the_next_request()
     {
+        RecordEmptyLocalServer();
         _servers.RecordResponse(Call(new VerifyLeader()), At("akka.tcp://raft@n3:1/user/raft-g/node"));
 
         Assert.Equal("akka.tcp://raft@n3:1", _servers.SelectServer(Call(new GetConfiguration()), default));
@@ -40,6 +41,7 @@ public sealed class KnownServersTests
     public void Response_from_a_local_actor_path_is_attributed_to_the_local_server()
     {
         var write = Call(new Apply(new byte[1]));
+        RecordEmptyLocalServer();
         _servers.RecordResponse(write, At("akka://raft/user/raft-g/node"));
         Assert.Equal(LocalAddress.ToString(), _servers.SelectServer(write, default));
     }
@@ -127,6 +129,7 @@ public sealed class KnownServersTests
         const string Member = "akka.tcp://raft@n4:1";
         var memberStatus = Statuses.Of("n4", RaftRole.Leader, 5) with { Identity = new GroupIdentity(1) };
         var other = Statuses.Of("n1", RaftRole.Leader, term) with { Identity = new GroupIdentity(identity) };
+        RecordEmptyLocalServer();
         _servers.RecordStatus(Member, memberStatus, default);
         foreach (var seconds in new[] { 60, 120 })
         {
@@ -158,9 +161,11 @@ public sealed class KnownServersTests
             var servers = new KnownServers(() => addresses, seed % 3, local);
             var foreign = new HashSet<string>();
 
-            // A client without a server of its own has only the first leader to go by. Any other may have met the wrong one.
+            // A client without a server of its own has only the first leader to go by. Any other may have met the wrong one
+            // while its own server was silent.
             if (isFirstLocal && seed % 2 == 0)
             {
+                servers.RecordTimeout(addresses[0], TimeSpan.Zero);
                 Report(2, RaftRole.Leader, isForeign: true, TimeSpan.Zero);
             }
 
@@ -188,47 +193,69 @@ public sealed class KnownServersTests
         }
     }
 
+    /// <summary>Another cluster may even list the local address, if one of its own servers had it before.</summary>
+    [Fact]
+    public void Only_the_local_server_gets_requests_while_it_is_starting()
+    {
+        Server[] members = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
+        ClientCall[] calls = [Call(new Apply(new byte[1])), Call(new GetStatus()), Call(new Read("q", ReadConsistency.Stale))];
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var random = new Random(seed);
+            var servers = new KnownServers(static () => Contacts, seed % 2, LocalAddress);
+            Action[] events =
+            [
+                () => servers.RecordFailedProbe(Contacts[1], new Unavailable("it is starting")),
+                () => servers.RecordStatus(Contacts[0], CreateStatus(RaftRole.Leader), default),
+                () => servers.RecordStatus(Contacts[0], CreateStatus(RaftRole.Follower), default),
+                () => servers.RecordFailure(Contacts[1], new NotLeader(new ServerId("n1"), Contacts[0])),
+                () => servers.RecordResponse(calls[0], At($"{Contacts[0]}/user/raft-g/node")),
+                () => servers.RecordTimeout(Contacts[0], default),
+            ];
+            for (var step = 0; step < 20; step++)
+            {
+                events[random.Next(events.Length)]();
+
+                Assert.True(servers.Identity.IsNone);
+                Assert.All(calls, call => Assert.Equal(Contacts[1], servers.SelectServer(call, default)));
+                Assert.Equal(Contacts[1], servers.At(0));
+                Assert.Null(servers.At(1));
+            }
+
+            RaftStatus CreateStatus(RaftRole role) =>
+                Statuses.Of("n1", role, 2, members[..random.Next(1, 3)]) with { Identity = new(2) };
+        }
+    }
+
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Group_without_the_local_server_is_used_only_once_that_is_found_empty_or_absent(bool isAbsent)
+    [InlineData("member")]
+    [InlineData("empty")]
+    [InlineData("absent")]
+    [InlineData("down")]
+    public void Other_servers_are_used_once_the_local_server_is_no_longer_starting(string localServer)
     {
         var leader = Statuses.Of("n1", RaftRole.Leader, 2, new Server(new("n1"), Contacts[0])) with { Identity = new(2) };
-        var write = Call(new Apply(new byte[1]));
         _servers.RecordFailedProbe(Contacts[1], new Unavailable("it is starting"));
-        _servers.RecordStatus(Contacts[0], leader, default);
-        _servers.RecordResponse(write, At($"{Contacts[0]}/user/raft-g/node"));
-        Assert.Equal((Contacts[1], Contacts[1]), (_servers.SelectServer(write, default), _servers.SelectServer(write, default)));
-
-        if (isAbsent)
+        switch (localServer)
         {
-            _servers.RecordTimeout(Contacts[1], default);
-        }
-        else
-        {
-            RecordEmptyLocalServer();
+            case "member":
+                _servers.RecordStatus(Contacts[1], leader with { Role = RaftRole.Follower }, default);
+                break;
+            case "empty":
+                RecordEmptyLocalServer();
+                break;
+            case "absent":
+                _servers.RecordTimeout(Contacts[1], default);
+                break;
+            default:
+                _servers.RecordFailedProbe(Contacts[1], new Unavailable("its journal is damaged") { OnlyRestartHelps = true });
+                break;
         }
 
         _servers.RecordStatus(Contacts[0], leader, default);
 
         Assert.Equal(Contacts[0], _servers.Leader);
-        Assert.Equal(isAbsent, _servers.ToRefresh.Contains(Contacts[1]));
-    }
-
-    [Fact]
-    public void Only_the_local_server_gets_requests_until_the_groups_identity_is_known()
-    {
-        Server[] members = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
-        var call = Call(new GetStatus());
-        _servers.RecordFailedProbe(Contacts[1], new Unavailable("it is starting"));
-        Assert.Equal([Contacts[1]], ChooseTwice());
-
-        _servers.RecordStatus(Contacts[0], Statuses.Of("n1", RaftRole.Leader, 2, members) with { Identity = new(1) }, default);
-
-        Assert.Equal(Contacts, ChooseTwice());
-
-        string[] ChooseTwice() =>
-            [.. new[] { call, call }.Select(next => _servers.SelectServer(next, default)!).Distinct().Order()];
+        Assert.Equal(localServer is "absent" or "down", _servers.ToRefresh.Contains(Contacts[1]));
     }
 
     [Fact]
