@@ -25,6 +25,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     private int _next = next;
     private bool _hasLocalServerReported;
     private bool _isLocalServerDown;
+    private bool _hasLocalServerHadData;
 
     /// <summary>
     /// Whether the leader's configuration replaces the contacts. False if the contacts are maintained externally, by
@@ -79,16 +80,22 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// </summary>
     private bool IsWaitingForLocalServer => Identity.IsNone && !_isLocalServerDown && ExpectsLocalServer;
 
+    /// <summary>
+    /// Whether only the local server can change <see cref="Identity"/>. That holds even while it fails, because its process would
+    /// otherwise leave its group over a fault of the disk.
+    /// </summary>
+    private bool IsBoundToLocalServer => _hasLocalServerHadData || IsLocalServerMember;
+
     /// <summary>Returns whether an address is that of the client's own process.</summary>
     public bool IsLocal(string address) => address == _localAddress;
 
     /// <summary>
     /// Returns whether an address now belongs to another group of the same name, as when a dead server's IP address is reused.
-    /// Once no server of the known group responds any more, the other one may be its successor instead.
+    /// Once no server of the known group responds any more, a client without a server may take the other one for its successor.
     /// </summary>
     public bool IsForeign(string address) => !Identity.IsNone
         && _reportedIdentities.TryGetValue(address, out var reported) && reported != Identity
-        && _reportedIdentities.ContainsValue(Identity);
+        && (IsBoundToLocalServer || _reportedIdentities.ContainsValue(Identity));
 
     /// <summary>Chooses the server for a call's next attempt; null if no server is known.</summary>
     public string? SelectServer(ClientCall call, TimeSpan now)
@@ -186,8 +193,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         var identity = status.Identity;
         _hasLocalServerReported |= IsLocal(address);
         RecordIdentity(address, identity);
-        var isMember = Current.Contains(address);
-        if (isMember && identity == Identity && status.Term >= _term)
+        if (Current.Contains(address) && identity == Identity && status.Term >= _term)
         {
             _contradictedSince = null;
         }
@@ -198,12 +204,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return;
         }
 
-        // A leader with an older term may have been deposed, and a leader with another identity may belong to a different
-        // group that now uses a former server's address. Such a leader is accepted, as this group after a restore or a new
-        // bootstrap, only if no known member responds within the takeover delay.
-        var contradicts = identity == Identity ? status.Term < _term && address != Leader : !Identity.IsNone && !isMember;
-        var isTooEarly = contradicts && now - (_contradictedSince ??= now) < TakeoverDelay;
-        if (isTooEarly || !IsUsable(address))
+        if (!MayAdoptLeader(address, status, now))
         {
             return;
         }
@@ -235,6 +236,32 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
     }
 
+    private bool MayAdoptLeader(string address, RaftStatus leader, TimeSpan now)
+    {
+        var isOtherGroup = !Identity.IsNone && leader.Identity != Identity;
+        if (isOtherGroup && IsBoundToLocalServer)
+        {
+            return false;
+        }
+
+        // A leader with an older term may have been deposed, and one with another identity may only have got a dead member's
+        // address. Such a leader is accepted, as this group after a restore or a new bootstrap, only if no known member responds
+        // within the takeover delay. There is nothing to wait for if every member's address already leads to the other group.
+        var contradicts = isOtherGroup
+            ? Current.Any(member => _reportedIdentities.GetValueOrDefault(member) != leader.Identity)
+            : leader.Term < _term && address != Leader;
+        if (contradicts)
+        {
+            _contradictedSince ??= now;
+            if (now - _contradictedSince.Value < TakeoverDelay)
+            {
+                return false;
+            }
+        }
+
+        return IsUsable(address);
+    }
+
     private void RecordIdentity(string address, GroupIdentity identity)
     {
         _reportedIdentities.Remove(address);
@@ -250,9 +277,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
 
         // A process belongs to the group whose data it has, whichever leader it has met before.
-        if (_reportedIdentities.TryGetValue(_localAddress, out var own) && own != Identity)
+        if (_reportedIdentities.TryGetValue(_localAddress, out var own))
         {
-            if (!Identity.IsNone)
+            if (!Identity.IsNone && own != Identity)
             {
                 Leader = null;
                 _members = [];
@@ -260,6 +287,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             }
 
             Identity = own;
+            _hasLocalServerHadData = true;
         }
 
         if (Leader is not null && !IsUsable(Leader))

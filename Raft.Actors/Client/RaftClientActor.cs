@@ -96,7 +96,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, caller, request);
                 break;
             case ServerRequest request when _servers.At(request.Position) is { } address:
-                _resolve(address).Forward(request.Request);
+                _resolve(address).Forward(
+                    request.Request is GroupBoundRequest bound ? bound with { Group = _servers.Identity } : request.Request);
                 break;
             case AddressedRequest request:
                 _resolve(request.Address).Forward(request.Request);

@@ -258,6 +258,68 @@ public sealed class KnownServersTests
         Assert.Equal(localServer is "absent" or "down", _servers.ToRefresh.Contains(Contacts[1]));
     }
 
+    /// <summary>A fault of the local disk may coincide with a silent leader. The server may also have started empty.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Client_stays_with_its_own_servers_group_whichever_servers_fail(bool hasStartedEmpty)
+    {
+        Server[] members = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
+        string[] strangers = [Contacts[0], "akka.tcp://raft@n3:1"];
+        var own = Statuses.Of("n1", RaftRole.Leader, 2, members) with { Identity = new(1) };
+        var empty = Statuses.Of("n2", RaftRole.Follower, 0);
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var random = new Random(seed);
+            var servers = new KnownServers(static () => Contacts, 0, LocalAddress);
+            var now = TimeSpan.Zero;
+            servers.RecordStatus(Contacts[1], hasStartedEmpty ? empty : own with { Role = RaftRole.Follower }, now);
+            if (hasStartedEmpty)
+            {
+                servers.RecordStatus(Contacts[0], own, now);
+            }
+
+            Action[] events =
+            [
+                () => servers.RecordFailedProbe(Contacts[1], new Unavailable("its disk has failed")),
+                () => servers.RecordStatus(Contacts[1], empty, now),
+                () => servers.RecordTimeout(Contacts[random.Next(2)], now),
+                () => servers.RecordStatus(Contacts[0], own, now),
+                () => servers.RecordStatus(strangers[random.Next(2)], own with { Identity = new(2) }, now),
+            ];
+            for (var step = 0; step < 40; step++)
+            {
+                now += TimeSpan.FromSeconds(random.Next(20));
+                events[random.Next(events.Length)]();
+
+                Assert.Equal(own.Identity, servers.Identity);
+            }
+        }
+    }
+
+    [Fact]
+    public void Group_at_one_members_address_is_adopted_only_after_ten_seconds_without_the_others()
+    {
+        Server[] members = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
+        var servers = new KnownServers(static () => Contacts, 0, Address.Parse("akka://other"));
+        var own = Statuses.Of("n1", RaftRole.Leader, 2, members) with { Identity = new(1) };
+        var other = Statuses.Of("n2", RaftRole.Leader, 2, members[1]) with { Identity = new(2) };
+        servers.RecordStatus(Contacts[0], own, default);
+
+        Assert.Equal(own.Identity, IdentityAfterPause(from: 1, to: 4));
+        servers.RecordStatus(Contacts[0], own, TimeSpan.FromSeconds(5));
+        Assert.Equal(own.Identity, IdentityAfterPause(from: 6, to: 15));
+        Assert.Equal(other.Identity, IdentityAfterPause(from: 15, to: 16));
+
+        GroupIdentity IdentityAfterPause(int from, int to)
+        {
+            servers.RecordTimeout(Contacts[0], TimeSpan.FromSeconds(from));
+            servers.RecordStatus(Contacts[1], other, TimeSpan.FromSeconds(from));
+            servers.RecordStatus(Contacts[1], other, TimeSpan.FromSeconds(to));
+            return servers.Identity;
+        }
+    }
+
     [Fact]
     public void Group_that_has_replaced_every_member_is_adopted_at_once()
     {

@@ -73,6 +73,17 @@ public sealed class ReusedAddressTests(ITestOutputHelper output) : GroupTest(out
     }
 
     [Fact]
+    public async Task Poll_of_one_server_is_served_only_by_the_clients_own_group()
+    {
+        var client = await StartClientAndReuseAddressAsync(wasLeader: true);
+        var stranger = await StatusOf(Stranger);
+
+        var response = await AskActor<object>(client, new ServerRequest(Position: 0, new ReadChanges(1, default)));
+
+        Assert.False(IsFromStranger(response, stranger), $"{response}");
+    }
+
+    [Fact]
     public async Task Idle_client_does_not_adopt_the_group_at_its_leaders_address()
     {
         var client = await StartClientAndReuseAddressAsync(wasLeader: true);
@@ -83,7 +94,7 @@ public sealed class ReusedAddressTests(ITestOutputHelper output) : GroupTest(out
     }
 
     [Fact]
-    public async Task Client_adopts_the_other_group_once_no_member_responds()
+    public async Task Client_adopts_the_other_group_once_no_member_has_responded_for_ten_seconds()
     {
         var client = await StartClientAndReuseAddressAsync(wasLeader: true);
 
@@ -92,6 +103,7 @@ public sealed class ReusedAddressTests(ITestOutputHelper output) : GroupTest(out
             await StopAsync(member);
         }
 
+        await AskActor<DeadlineExceeded>(client, new Read(Bytes("")));
         Assert.Equal("foreign", Text((await AskActor<ReadResult>(client, new Read(Bytes("")))).Result));
     }
 
