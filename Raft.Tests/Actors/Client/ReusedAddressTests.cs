@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Client;
-using Raft.Actors.StateMachine.Watching;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;
