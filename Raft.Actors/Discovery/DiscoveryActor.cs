@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.Peers;
 using Raft.Settings;
@@ -54,6 +55,9 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     private readonly DiscoveryLog _log;
     private readonly DiscoveryBootstrap _bootstrap;
     private readonly MembershipReconciler _membership;
+
+    // Any process can send this actor a status, with any sender. Only the own node knows this reference, which has no address.
+    private readonly WrappingRef _nodeResponses;
     private ClusterView _view;
     private RaftStatus? _status;
     private ConfigurationInfo? _configuration;
@@ -68,6 +72,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _log = new DiscoveryLog(_logger, environment.Settings.PersistenceId);
         _bootstrap = new DiscoveryBootstrap(environment, Self, DiscoveryActorAt, _log);
         _membership = new MembershipReconciler(environment, Self, _log);
+        _nodeResponses = new WrappingRef(Self, "node", static response => new NodeResponse(response));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -93,11 +98,14 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             case Tick.Discover:
                 Discover();
                 break;
-            case RaftStatus status:
+            case NodeResponse { Message: RaftStatus status }:
                 OnStatus(status);
                 break;
-            case ConfigurationInfo configuration:
+            case NodeResponse { Message: ConfigurationInfo configuration }:
                 OnConfiguration(configuration);
+                break;
+            case NodeResponse { Message: RaftFailure failure }:
+                OnFailure(failure);
                 break;
             case DescribeServer when DescribeSelf() is { } description:
                 Sender.Tell(description, Self);
@@ -142,8 +150,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             _environment.Down(superseded);
         }
 
-        _environment.Raft.Tell(new GetStatus(), Self);
-        _environment.Raft.Tell(new GetConfiguration(), Self);
+        _environment.Raft.Tell(new GetStatus(), _nodeResponses);
+        _environment.Raft.Tell(new GetConfiguration(), _nodeResponses);
         foreach (var member in _view.Members)
         {
             DiscoveryActorAt(member.Address).Tell(new DescribeServer(), Self);
@@ -226,6 +234,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     private ICanTell DiscoveryActorAt(string address) =>
         address == _view.Self ? Self : _environment.Resolve?.Invoke(address)
             ?? Remoting.Of(Context.System).Select($"{address}/user/{NameOf(_environment.Settings.Group)}");
+
+    private sealed record NodeResponse(object Message) : INoSerializationVerificationNeeded;
 
     private enum Tick
     {

@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Discovery;
 
-/// <summary>Tests that the discovery actor does not send the same request to its node twice.</summary>
+/// <summary>Tests that the discovery actor sends its node no request twice, and none on a stranger's word.</summary>
 public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
 {
     private const string First = "akka.tcp://raft@127.0.0.1:1";
@@ -72,6 +72,23 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
         await node.FishForMessageAsync<Bootstrap>(static _ => true);
         discovery.Tell(new DiscoveryVoteGranted(new ServerId("n2"), new ServerId("n1")));
         await ExpectNoRequestAsync<Bootstrap>(node);
+    }
+
+    /// <summary>The fuzzer once moved a member to another address in this way.</summary>
+    [Fact]
+    public async Task Status_from_anyone_but_the_own_node_is_ignored()
+    {
+        var node = CreateTestProbe();
+        var discovery = Start(node.Ref, expect: 0);
+        await node.ExpectMsgAsync<GetStatus>();
+        var forged = Status(RaftRole.Leader, new Configuration([new Server(new ServerId("n1"), First, Suffrage.Voter)]));
+
+        discovery.Tell(forged, node);
+        discovery.Tell(new DescribeServer(), TestActor);
+        node.Reply(Status(RaftRole.Follower, Configuration.Empty));
+        discovery.Tell(new DescribeServer(), TestActor);
+
+        Assert.True((await ExpectMsgAsync<ServerDescription>()).IsEmpty);
     }
 
     private static async Task ExpectNoRequestAsync<T>(TestProbe node)
