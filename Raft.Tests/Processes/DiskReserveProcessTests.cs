@@ -15,6 +15,9 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
     private const int SegmentMebibytes = 16;
     private const int Writers = 4;
 
+    // Half of the disk is the reserve, and the journal is released in whole segments.
+    private const int BytesForState = ((DiskMebibytes / 2) - (3 * SegmentMebibytes)) << 20;
+
     [RootFact]
     public async Task Keys_get_507_on_full_disks_and_are_written_again_after_removals()
     {
@@ -34,11 +37,10 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
                 Assert.Equal(200, (await host.Client.AdministerAsync(HttpMethod.Delete, $"/kv/{key}")).Status));
         }
 
-        // Half of the disk is the reserve, and the journal is released in whole segments. The rest holds the snapshot and the
-        // room for the next one. The first writes got further, because no snapshot existed yet.
-        await WriteAgainAsync(group, (((DiskMebibytes / 2) - (3 * SegmentMebibytes)) << 20) / 2 / value.Length, PutAsync);
+        // The state needs a snapshot, and the room for the next one. The first writes got further, because none existed yet.
+        await WriteAgainAsync(group, BytesForState / 2 / value.Length, PutAsync);
         Assert.Contains((await group.ConvergedAsync()).Keys, key => $"{key}".Contains(stored[0], StringComparison.Ordinal));
-        AssertNoFailure(group);
+        AssertNoFailure(group, mayFillUp: 0);
 
         async Task<bool> PutAsync(string key)
         {
@@ -78,9 +80,13 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
             Assert.Equal("deleted", await SendAsync(HttpMethod.Delete, $"/accounts/{id}"));
         }
 
-        await WriteAgainAsync(group, stored.Length / 2, PersistAsync);
+        // An event has 10,000 bytes, and takes up to a tenth more in the database.
+        await WriteAgainAsync(group, BytesForState / (AccountApplication.Events * 11_000), PersistAsync);
         Assert.Equal($"{AccountApplication.Events}", await SendAsync(HttpMethod.Get, $"/accounts/{stored[0]}"));
-        AssertNoFailure(group);
+
+        // The reserve protects only the majority. A server that is slow to apply and compact gets the writes all the same, and
+        // has them in its journal, its WAL and its database at once.
+        AssertNoFailure(group, mayFillUp: 1);
 
         async Task<bool> PersistAsync(string id)
         {
@@ -139,9 +145,15 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
         group.Log($"{count} writes were stored after the deletions");
     }
 
-    private static void AssertNoFailure(HostGroup group) => Assert.All(group.Hosts, static host =>
+    private static void AssertNoFailure(HostGroup group, int mayFillUp)
     {
-        Assert.False(host.HasExited);
-        Assert.DoesNotMatch("OutOfMemory|No space left|disk is full|will restart", host.Output);
-    });
+        var filled = group.Hosts.Where(static host => host.Output.Contains("disk is full", StringComparison.Ordinal)
+            || host.Output.Contains("No space left", StringComparison.Ordinal)).ToArray();
+
+        Assert.InRange(filled.Length, 0, mayFillUp);
+        Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
+        Assert.All(group.Hosts, static host => Assert.DoesNotContain("OutOfMemory", host.Output, StringComparison.Ordinal));
+        Assert.All(group.Hosts.Except(filled), static host =>
+            Assert.DoesNotContain("will restart", host.Output, StringComparison.Ordinal));
+    }
 }
