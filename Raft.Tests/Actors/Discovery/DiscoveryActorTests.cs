@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Discovery;
 
-/// <summary>Tests that the discovery actor sends its node no request twice, and none on a stranger's word.</summary>
+/// <summary>Tests that the discovery actor sends its node no request twice, and trusts only that node's status.</summary>
 public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
 {
     private const string First = "akka.tcp://raft@127.0.0.1:1";
@@ -79,7 +79,9 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
     public async Task Status_from_anyone_but_the_own_node_is_ignored()
     {
         var node = CreateTestProbe();
-        var discovery = Start(node.Ref, expect: 0);
+
+        // A status expires after three intervals, which must not happen during this test.
+        var discovery = Start(node.Ref, expect: 0, interval: TimeSpan.FromHours(1));
         await node.ExpectMsgAsync<GetStatus>();
         var forged = Status(RaftRole.Leader, new Configuration([new Server(new ServerId("n1"), First, Suffrage.Voter)]));
 
@@ -109,7 +111,7 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
         "g", new ServerId("n1"), role, role == RaftRole.Leader ? 2 : 0, default, default, null, 1, 1, 1,
         configuration.IsEmpty ? 0 : 1, 1, 1, configuration, 0, null, []);
 
-    private IActorRef Start(IActorRef node, int expect)
+    private IActorRef Start(IActorRef node, int expect, TimeSpan? interval = null)
     {
         var settings = new RaftSettings
         {
@@ -119,7 +121,7 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
             {
                 Enabled = true,
                 BootstrapExpect = expect,
-                Interval = TimeSpan.FromMilliseconds(150),
+                Interval = interval ?? TimeSpan.FromMilliseconds(150),
                 StableFor = TimeSpan.FromMilliseconds(1),
             },
         };
