@@ -40,7 +40,7 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
         // The state needs a snapshot, and the room for the next one. The first writes got further, because none existed yet.
         await WriteAgainAsync(group, BytesForState / 2 / value.Length, PutAsync);
         Assert.Contains((await group.ConvergedAsync()).Keys, key => $"{key}".Contains(stored[0], StringComparison.Ordinal));
-        AssertNoFailure(group, mayFillUp: 0);
+        AssertNoFailure(group, maxFullDisks: 0);
 
         async Task<bool> PutAsync(string key)
         {
@@ -86,7 +86,7 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
 
         // The reserve protects only the majority. A server that is slow to apply and compact gets the writes all the same, and
         // has them in its journal, its WAL and its database at once.
-        AssertNoFailure(group, mayFillUp: 1);
+        AssertNoFailure(group, maxFullDisks: 1);
 
         async Task<bool> PersistAsync(string id)
         {
@@ -145,15 +145,15 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
         group.Log($"{count} writes were stored after the deletions");
     }
 
-    private static void AssertNoFailure(HostGroup group, int mayFillUp)
+    private static void AssertNoFailure(HostGroup group, int maxFullDisks)
     {
-        var filled = group.Hosts.Where(static host => host.Output.Contains("disk is full", StringComparison.Ordinal)
+        var full = group.Hosts.Where(static host => host.Output.Contains("disk is full", StringComparison.Ordinal)
             || host.Output.Contains("No space left", StringComparison.Ordinal)).ToArray();
 
-        Assert.InRange(filled.Length, 0, mayFillUp);
+        Assert.InRange(full.Length, 0, maxFullDisks);
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
         Assert.All(group.Hosts, static host => Assert.DoesNotContain("OutOfMemory", host.Output, StringComparison.Ordinal));
-        Assert.All(group.Hosts.Except(filled), static host =>
+        Assert.All(group.Hosts.Except(full), static host =>
             Assert.DoesNotContain("will restart", host.Output, StringComparison.Ordinal));
     }
 }
