@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 
 namespace Raft;
 

@@ -4,7 +4,7 @@ using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Leader.Proposals;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Settings;
 
 namespace Raft.Actors.Node;

@@ -7,7 +7,7 @@ using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Observation;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Watching;
 using Raft.Actors.Storage;

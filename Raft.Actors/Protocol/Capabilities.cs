@@ -14,7 +14,7 @@ namespace Raft.Actors.Protocol;
 internal sealed class Capabilities
 {
     /// <summary>
-    /// The maximum number of types that a server may announce (256 KiB of hashes). <see cref="Serialization.PayloadCodec"/>
+    /// The maximum number of types that a server may announce (256 KiB of hashes). <see cref="Payloads.PayloadCodec"/>
     /// rejects a longer list of types. A larger announcement is rejected too, because only a faulty server would send one.
     /// </summary>
     internal const int MaxTypes = 32 * 1024;

@@ -1,4 +1,5 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Replication;

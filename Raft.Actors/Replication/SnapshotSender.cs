@@ -2,7 +2,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 

@@ -2,7 +2,7 @@ using System.Reflection;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Settings;
 
 namespace Raft;

@@ -5,7 +5,7 @@ using System.Reflection.PortableExecutable;
 using Akka.Annotations;
 using Akka.Configuration;
 using Raft.Actors.Common;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Settings;
 using Raft.Tests.Documentation;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using Akka.Configuration;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Backups;
 using Raft.Commands.Offline;

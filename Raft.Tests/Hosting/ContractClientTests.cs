@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging.Abstractions;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Wire;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 

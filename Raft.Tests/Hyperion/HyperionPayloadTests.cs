@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Hyperion;
 using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Collections.StateMachine;

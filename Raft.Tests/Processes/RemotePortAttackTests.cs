@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Fuzz.Inputs;
 using Raft.Tests.Infrastructure;
 

@@ -1,6 +1,6 @@
 using System.Data;
 using Microsoft.AspNetCore.Mvc;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Hosting;

@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Mvc;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 
 namespace Raft.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Snapshots;
 

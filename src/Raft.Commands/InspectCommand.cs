@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Akka.Configuration;
 using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Commands.Offline;
 using Raft.Tables.Inspection;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Hosting;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Hosting.Dictionaries;
 using Raft.Settings;
 

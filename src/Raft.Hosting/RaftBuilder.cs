@@ -3,7 +3,7 @@ using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Collections.Client;

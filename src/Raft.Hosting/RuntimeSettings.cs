@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Transport.Identity;
 using Raft.Settings;
 using static Raft.Settings.HoconText;

@@ -1,4 +1,5 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Messages;
 using Raft.Persistence.Inspection;
 using Raft.Persistence.Messages;

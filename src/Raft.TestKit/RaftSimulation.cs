@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Histories;

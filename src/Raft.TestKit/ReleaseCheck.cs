@@ -1,5 +1,5 @@
 using System.Text;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Backups.Stores;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Transactions;

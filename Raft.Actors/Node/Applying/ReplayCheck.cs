@@ -1,6 +1,6 @@
 using System.Text;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Applying;

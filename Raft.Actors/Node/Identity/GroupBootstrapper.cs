@@ -2,7 +2,7 @@ using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Actors.Node.Identity;
 

@@ -7,7 +7,7 @@ using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leader;

@@ -2,7 +2,7 @@ using Akka.Event;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 

@@ -1,5 +1,6 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.StateMachine.Replica;

@@ -1,5 +1,5 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;

@@ -1,5 +1,5 @@
 using System.Buffers;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 

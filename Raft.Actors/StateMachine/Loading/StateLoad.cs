@@ -1,5 +1,5 @@
 using Akka.Persistence;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Sessions;
 using Raft.Actors.Storage.Restore;

@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Restore;

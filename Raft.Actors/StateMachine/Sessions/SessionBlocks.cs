@@ -1,5 +1,6 @@
 using System.Buffers;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Actors.StateMachine.Sessions;
 

@@ -1,4 +1,6 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Actors.StateMachine.Sessions;
 

@@ -1,4 +1,6 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Chunks;

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Persistence;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Chunks;

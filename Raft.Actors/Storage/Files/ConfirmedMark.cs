@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Actors.Storage.Files;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Common;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Storage.Restore;

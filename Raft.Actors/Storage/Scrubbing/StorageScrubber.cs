@@ -1,6 +1,6 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Segments;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;

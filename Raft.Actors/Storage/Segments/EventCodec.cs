@@ -1,5 +1,6 @@
 using Akka.Persistence;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;

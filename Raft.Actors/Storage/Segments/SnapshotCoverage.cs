@@ -1,4 +1,6 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;

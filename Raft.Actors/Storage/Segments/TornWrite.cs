@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Actors.Storage.Segments;
 

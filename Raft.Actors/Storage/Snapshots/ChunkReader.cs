@@ -1,5 +1,5 @@
 using Akka.Persistence;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Actors.Storage.Snapshots;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Actors.Storage.Snapshots;
 

@@ -1,5 +1,5 @@
 using Akka.Remote;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Actors.Transport.Peers;
 

@@ -5,7 +5,7 @@ using Raft.Actors.Node.Output;
 using Raft.Actors.Node.OwnHealth;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;

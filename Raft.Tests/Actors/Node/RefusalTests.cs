@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 

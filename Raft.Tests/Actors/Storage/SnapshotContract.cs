@@ -30,7 +30,7 @@ internal static class SnapshotContract
         Assert.Equal(SnapshotKeys.SequenceNr(3, 2), (await Load(store, keys.Load(3, 3))).Snapshot.Metadata.SequenceNr);
         var missing = await Load(store, keys.Load(2, 1));
         Assert.Equal(SnapshotKeys.SequenceNr(1, 2), missing.Snapshot.Metadata.SequenceNr);
-        Assert.Throws<Raft.Actors.Protocol.Serialization.MalformedMessageException>(
+        Assert.Throws<Raft.Actors.Protocol.Primitives.MalformedMessageException>(
             () => ChunkReader.BytesOf(snapshot with { Number = 2 }, 1, missing));
 
         // Deleting a row leaves the earlier rows in place.

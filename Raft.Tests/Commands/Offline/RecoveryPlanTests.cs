@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Commands.Offline;
 using static Raft.Tests.Infrastructure.LogBuilder;
 using static Raft.Tests.Commands.Offline.JournalAuditTests;

@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Hosting.Health;
 using Raft.Settings;
 using Raft.Tables;

@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Hosting.Health;
 using Raft.Tables;

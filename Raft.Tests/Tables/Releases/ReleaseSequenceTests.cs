@@ -1,5 +1,5 @@
 using System.Globalization;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Hosting.Health;
 using Raft.TestKit.Servers;
 using Raft.Tests.Infrastructure;

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Locks;

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Settings;
 using Raft.Simulation.Product;

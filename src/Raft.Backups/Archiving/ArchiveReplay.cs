@@ -1,7 +1,7 @@
 using System.Buffers;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.StateMachine.Replaying;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;

@@ -1,5 +1,5 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Replaying;
 
 namespace Raft.Backups.Archiving;

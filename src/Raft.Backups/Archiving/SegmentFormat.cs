@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Raft.Actors.Node.Archiving;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Backups.Archiving;

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
 using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 using Raft.Messages;
 

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Messages;
 
 namespace Raft.Commands.Offline;

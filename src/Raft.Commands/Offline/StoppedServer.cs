@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Messages;

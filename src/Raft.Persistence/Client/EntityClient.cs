@@ -4,7 +4,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Messages;
 using Raft.Persistence.Messages;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Persistence.Messages;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Wire;
 using Raft.Tables.Tables;
 
 namespace Raft.Tables.Client;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Tables.Json;
 
 namespace Raft.Tables.Formats;

@@ -1,4 +1,5 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Tables.Formats;
 using Raft.Tables.Outbox;
 using Raft.Tables.Rows;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Tables.Formats;
 using Raft.Tables.Rows;
 using Raft.Tables.Schemas;

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Settings;
 using Raft.Tables.Outbox;
 using Raft.Tables.Schemas;

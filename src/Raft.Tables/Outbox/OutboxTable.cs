@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Tables.Formats;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Tables.Formats;
 
 namespace Raft.Tables.Rows;

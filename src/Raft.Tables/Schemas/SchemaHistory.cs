@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Tables.Schemas;
 

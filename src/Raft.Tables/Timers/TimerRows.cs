@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Tables.Formats;
 using Raft.Tables.Rows;
 using Raft.Tables.Schemas;

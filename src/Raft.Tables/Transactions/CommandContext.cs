@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Tables.Formats;

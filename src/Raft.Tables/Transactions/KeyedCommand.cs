@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Tables.Formats;
 using Raft.Tables.Tables;

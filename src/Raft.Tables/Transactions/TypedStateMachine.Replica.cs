@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Tables.Formats;

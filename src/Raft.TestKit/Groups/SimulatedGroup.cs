@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Transport;

@@ -1,6 +1,6 @@
 using Akka.Persistence;
 using Akka.Serialization;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 using Raft.TestKit.World;
 

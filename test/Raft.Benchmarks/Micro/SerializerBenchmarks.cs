@@ -3,7 +3,7 @@ using Akka.Configuration;
 using BenchmarkDotNet.Attributes;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 
 namespace Raft.Benchmarks.Micro;
 

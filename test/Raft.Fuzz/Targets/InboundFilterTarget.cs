@@ -1,6 +1,6 @@
 using System.Text;
 using Google.Protobuf;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.Filtering;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;

@@ -1,5 +1,7 @@
 using Raft.Actors.Protocol;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Wire;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
 using Raft.Messages;

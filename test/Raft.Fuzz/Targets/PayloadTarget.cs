@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Collections;
 using System.Reflection;
 using System.Text;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
 using Raft.Messages;

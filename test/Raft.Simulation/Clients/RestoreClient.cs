@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;

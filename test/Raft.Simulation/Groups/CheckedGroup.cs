@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport;
 using Raft.Simulation.Entities;

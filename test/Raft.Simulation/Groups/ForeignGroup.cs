@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Simulation.Registers;
 
 namespace Raft.Simulation.Groups;

@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Log;
 using Raft.TestKit.Journal;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport;
 using Raft.Settings;
 using Raft.Tables;

@@ -1,6 +1,6 @@
 using System.Data;
 using System.Text.Json;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Tables.Formats;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;

@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Tables;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;

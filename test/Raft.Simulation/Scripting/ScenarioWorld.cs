@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Settings;
 using Raft.Simulation.Clients;
 using Raft.Simulation.Groups;

@@ -5,7 +5,7 @@ using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Verifying;

@@ -4,7 +4,7 @@ using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;

@@ -3,7 +3,8 @@ using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Sessions;
 

@@ -2,7 +2,7 @@ using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.Leader.Proposals;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Actors.Node.Leader.Proposals;
 

@@ -3,7 +3,7 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 
 namespace Raft.Actors.Node.Leader.Proposals;
 

@@ -1,6 +1,8 @@
 using Akka.Remote;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.Frames;
 using Raft.Actors.Transport.Sockets;
 

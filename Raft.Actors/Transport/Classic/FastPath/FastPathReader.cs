@@ -1,6 +1,6 @@
 using System.Text;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.Frames;
 
 namespace Raft.Actors.Transport.Classic.FastPath;

@@ -1,6 +1,8 @@
 using System.Text;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Wire;
 
 namespace Raft.Actors.Transport.Classic.FastPath;
 

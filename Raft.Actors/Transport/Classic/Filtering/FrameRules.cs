@@ -1,6 +1,6 @@
 using System.Text;
 using Google.Protobuf;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.Frames;
 using Raft.Actors.Transport.Identity;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.Frames;
 using Raft.Actors.Transport.Identity;
 

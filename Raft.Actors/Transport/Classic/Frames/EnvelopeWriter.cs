@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 
 namespace Raft.Actors.Transport.Classic.Frames;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Node.Membership;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Stored;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Node.Membership;

@@ -1,5 +1,6 @@
 using System.Text;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Tests.Actors.Protocol.Serialization;

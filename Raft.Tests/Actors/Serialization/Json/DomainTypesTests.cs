@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Serialization.Json;
 using Raft.Tables.Json;
 

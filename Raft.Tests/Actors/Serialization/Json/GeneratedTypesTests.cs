@@ -1,5 +1,5 @@
 using System.Reflection;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Tests.Actors.Serialization.Json.Generated;
 using Raft.Tests.Actors.StateMachine.Verifying;
 using Raft.Tests.Infrastructure;

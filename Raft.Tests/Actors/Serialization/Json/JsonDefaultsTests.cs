@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 
 namespace Raft.Tests.Actors.Serialization.Json;
 

@@ -7,7 +7,7 @@ using System.Text.Json.Serialization;
 using Microsoft.FSharp.Collections;
 using Microsoft.FSharp.Core;
 using Raft;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Tables.Json;
 using Raft.Tests.Actors.Serialization.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;

@@ -6,7 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Raft;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Collections.Client;
 using Raft.Tests.Actors.Serialization.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;

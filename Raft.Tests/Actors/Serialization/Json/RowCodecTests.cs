@@ -3,7 +3,7 @@ using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Serialization.Json;
 using Raft.Tables.Json;
 using Raft.Tests.Actors.Serialization.Json.Generated;

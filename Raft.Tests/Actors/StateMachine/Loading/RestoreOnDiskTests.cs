@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Actors.StateMachine.Verifying;

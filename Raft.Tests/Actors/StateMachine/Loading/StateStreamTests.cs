@@ -1,4 +1,5 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Loading;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Sessions;

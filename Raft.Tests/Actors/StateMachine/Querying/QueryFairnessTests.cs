@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor.Internal;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Payloads;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Querying;

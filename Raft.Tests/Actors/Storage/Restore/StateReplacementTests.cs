@@ -1,6 +1,7 @@
 using System.Text;
 using CsCheck;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Infrastructure;

@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Tests.Infrastructure;
 

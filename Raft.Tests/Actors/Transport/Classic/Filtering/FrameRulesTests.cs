@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using Akka.Configuration;
 using Akka.Serialization;
 using CsCheck;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.Filtering;
 using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;

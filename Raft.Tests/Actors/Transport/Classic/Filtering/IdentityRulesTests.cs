@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using Akka.Configuration;
 using Google.Protobuf;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.Filtering;
 using Raft.Actors.Transport.Identity;
 using Raft.Tests.Actors.Protocol.Serialization;

@@ -1,4 +1,5 @@
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Wire;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Transport.Classic.Filtering;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.Protocol.Serialization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Persistence.Store.Sqlite.Checksums;

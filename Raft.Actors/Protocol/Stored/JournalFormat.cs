@@ -1,0 +1,141 @@
+using Raft.Actors.Protocol.Primitives;
+
+namespace Raft.Actors.Protocol.Stored;
+
+/// <summary>
+/// Serializes journal events: a format version, the fields, and a checksum of both. Without the checksum, one corrupt byte in
+/// a command would silently make this server's state diverge: SQLite does not checksum its pages, and commands are opaque to
+/// these formats. An older release must not ignore unknown fields in a newer journal, so every new field requires a new
+/// format version, which older code rejects.
+/// </summary>
+internal static class JournalFormat
+{
+    /// <summary>The version that this library writes. Lower ones were never released.</summary>
+    public const byte Version = 9;
+
+    public const string EarlierFormatRemedy =
+        "Keep the data, read it with the version that wrote it, and copy it through the application into a new group";
+
+    /// <summary>Rejects an unsupported format version with an error that names the remedy.</summary>
+    /// <exception cref="MalformedMessageException">The version is not the supported one.</exception>
+    public static void CheckVersion(byte version, byte supported, string description)
+    {
+        if (version > supported)
+        {
+            throw new MalformedMessageException(
+                $"{description} in format {version} was written by a later version of RaftAkka; "
+                    + $"this version reads format {supported}. Run the version that wrote it, or a later one");
+        }
+
+        if (version != supported)
+        {
+            throw new MalformedMessageException(
+                $"{description} in format {version} was written by a development version of RaftAkka; "
+                    + $"this version reads format {supported}. {EarlierFormatRemedy}");
+        }
+    }
+
+    public static void Write(ref WireWriter writer, HardStateChanged message)
+    {
+        writer.Byte(Version);
+        writer.Index(message.Term);
+        writer.Server(message.VotedFor);
+        writer.Checksum();
+    }
+
+    public static HardStateChanged ReadHardStateChanged(ref WireReader reader)
+    {
+        var body = ReadBody(ref reader);
+        var message = new HardStateChanged(body.Index(), body.Server());
+        body.End();
+        return message;
+    }
+
+    public static void Write(ref WireWriter writer, JournalIdentified message)
+    {
+        writer.Byte(Version);
+        writer.Journal(message.Journal);
+        writer.Group(message.Group);
+        writer.Checksum();
+    }
+
+    public static JournalIdentified ReadJournalIdentified(ref WireReader reader)
+    {
+        var body = ReadBody(ref reader);
+        var message = new JournalIdentified(body.Journal(), body.Group());
+        body.End();
+        return message.Journal.IsNone ? throw new MalformedMessageException("the journal identity is empty") : message;
+    }
+
+    public static void Write(ref WireWriter writer, SurvivorSeen message)
+    {
+        writer.Byte(Version);
+        writer.Server(message.Server);
+        writer.Checksum();
+    }
+
+    public static SurvivorSeen ReadSurvivorSeen(ref WireReader reader)
+    {
+        var body = ReadBody(ref reader);
+        var message = new SurvivorSeen(body.Server());
+        body.End();
+        return message;
+    }
+
+    public static void Write(ref WireWriter writer, EntriesAppended message)
+    {
+        if (message.Entries.IsDefaultOrEmpty)
+        {
+            throw new ArgumentException("the journal event contains no entries", nameof(message));
+        }
+
+        writer.Byte(Version);
+        EntryFormat.Write(ref writer, message.Entries);
+        writer.Checksum();
+    }
+
+    public static EntriesAppended ReadEntriesAppended(ref WireReader reader)
+    {
+        var body = ReadBody(ref reader);
+        var entries = EntryFormat.Read(ref body);
+        body.End();
+        return entries.IsEmpty
+            ? throw new MalformedMessageException("the journal event contains no entries")
+            : new EntriesAppended(entries);
+    }
+
+    public static void Write(ref WireWriter writer, SafetyBroken message)
+    {
+        writer.Byte(Version);
+        writer.Index(message.CommitIndex);
+        writer.Text(message.Reason);
+        writer.Checksum();
+    }
+
+    public static SafetyBroken ReadSafetyBroken(ref WireReader reader)
+    {
+        var body = ReadBody(ref reader);
+        var message = new SafetyBroken(body.Index(), body.Text());
+        body.End();
+        return message;
+    }
+
+    public static void Write(ref WireWriter writer, SafetyRestored message)
+    {
+        writer.Byte(Version);
+        writer.Checksum();
+    }
+
+    public static SafetyRestored ReadSafetyRestored(ref WireReader reader)
+    {
+        ReadBody(ref reader).End();
+        return new SafetyRestored();
+    }
+
+    /// <summary>Verifies an event's version and checksum, and returns a reader for the fields between them.</summary>
+    private static WireReader ReadBody(ref WireReader reader)
+    {
+        CheckVersion(reader.Byte(), Version, "a journal event");
+        return reader.CheckedBody();
+    }
+}

@@ -1,0 +1,101 @@
+using Raft.Actors.Protocol.Primitives;
+
+namespace Raft.Actors.Protocol.Stored;
+
+/// <summary>Serializes the steps of a manual snapshot restore: requests, log entry data and replies.</summary>
+internal static class RestoreFormat
+{
+    private const byte EntryVersion = 3;
+    private const byte Foreign = 1;
+    private const byte ForWaitingGroup = 2;
+
+    public static void Write(ref WireWriter writer, BeginRestore message)
+    {
+        writer.Index(message.Bytes);
+        writer.Index(message.Checksum);
+        writer.Index(message.LogTime);
+        writer.Bool(message.IsDryRun);
+    }
+
+    public static BeginRestore ReadBegin(ref WireReader reader) =>
+        new(reader.Index(), SnapshotFormat.ReadChecksum(ref reader)) { LogTime = reader.Index(), IsDryRun = reader.Bool() };
+
+    public static void Write(ref WireWriter writer, RestoreBlock message)
+    {
+        writer.Index(message.RestoreId);
+        writer.Index(message.Offset);
+        writer.Bytes(message.Bytes.Span);
+    }
+
+    public static RestoreBlock ReadBlock(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Bytes());
+
+    public static void Write(ref WireWriter writer, CompleteRestore message)
+    {
+        writer.Index(message.RestoreId);
+        writer.Byte((byte)((message.IsForeign ? Foreign : 0) | (message.IsForWaitingGroup ? ForWaitingGroup : 0)));
+    }
+
+    public static CompleteRestore ReadComplete(ref WireReader reader)
+    {
+        var id = reader.Index();
+        var flags = reader.Choice(Foreign | ForWaitingGroup, "set of restore flags");
+        return new CompleteRestore(id) { IsForeign = (flags & Foreign) != 0, IsForWaitingGroup = (flags & ForWaitingGroup) != 0 };
+    }
+
+    public static void Write(ref WireWriter writer, SnapshotRestored message)
+    {
+        writer.Index(message.Index);
+        writer.Index(message.Term);
+        writer.Index(message.Size);
+    }
+
+    public static SnapshotRestored ReadRestored(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Index());
+
+    /// <summary>Encodes a restore step as log entry data. A flag distinguishes a cancellation from a beginning.</summary>
+    public static EncodedPayload Encode(RestoreRequest step)
+    {
+        var writer = new WireWriter(step is RestoreBlock { Bytes.Length: var length } ? length + 32 : 32);
+        writer.Byte(EntryVersion);
+        switch (step)
+        {
+            case BeginRestore begin:
+                writer.Bool(false);
+                Write(ref writer, begin);
+                break;
+            case CancelRestore cancel:
+                writer.Bool(true);
+                writer.Index(cancel.RestoreId);
+                break;
+            case RestoreBlock block:
+                Write(ref writer, block);
+                break;
+            case CompleteRestore complete:
+                Write(ref writer, complete);
+                writer.Bool(complete.IsChecked);
+                break;
+            default:
+                throw new ArgumentException($"{step.GetType().Name} is not a restore step", nameof(step));
+        }
+
+        return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
+    }
+
+    /// <summary>
+    /// Decodes a restore step from log entry data. The bytes of a <see cref="RestoreBlock"/> are a slice of the input, not a
+    /// copy.
+    /// </summary>
+    /// <exception cref="MalformedMessageException">The data is malformed or was written by a later version.</exception>
+    public static RestoreRequest Decode(EntryKind kind, EncodedPayload data)
+    {
+        var reader = new WireReader(data.Bytes);
+        JournalFormat.CheckVersion(reader.Byte(), EntryVersion, "a restore step");
+        RestoreRequest step = kind switch
+        {
+            EntryKind.BeginRestore => reader.Bool() ? new CancelRestore(reader.Index()) : ReadBegin(ref reader),
+            EntryKind.RestoreBlock => ReadBlock(ref reader),
+            _ => ReadComplete(ref reader) with { IsChecked = reader.Bool() },
+        };
+        reader.End();
+        return step;
+    }
+}
