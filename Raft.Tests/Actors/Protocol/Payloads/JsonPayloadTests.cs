@@ -11,7 +11,10 @@ namespace Raft.Tests.Actors.Protocol.Payloads;
 public sealed class JsonPayloadTests
 {
     private static readonly PayloadCodec Codec = new(
-        [typeof(Deposit), typeof(Account), typeof(Everything), typeof(Point), typeof(Serialization.Node), typeof(Derived), typeof(Strings)]);
+    [
+        typeof(Deposit), typeof(Account), typeof(Everything), typeof(Point), typeof(Serialization.Node), typeof(Derived),
+        typeof(Strings),
+    ]);
 
     public enum Size
     {
@@ -232,7 +235,8 @@ public sealed class JsonPayloadTests
     [Trait("Category", LongTest.Category)]
     public void Corrupt_payloads_throw_only_PayloadException()
     {
-        var encoded = new object[] { Everything.Sample, new Account("a", [new Deposit("b", 1)]), new Serialization.Node(1, new Serialization.Node(2, null)) }
+        var list = new Serialization.Node(1, new Serialization.Node(2, null));
+        var encoded = new object[] { Everything.Sample, new Account("a", [new Deposit("b", 1)]), list }
             .Select(static value => Codec.Encode(value).Bytes.ToArray()).ToArray();
         Gen.Select(Gen.Int[0, encoded.Length - 1], Gen.Int[0, 10_000], Gen.Byte, Gen.Bool).TryEach(
             (which, offset, value, truncate) =>

@@ -96,5 +96,5 @@ public sealed class GoldenBytesTests
         Assert.Equal(Golden.Keys.Order(), Samples.All.Select(static sample => sample.Name).Append(ConfigurationName).Order());
 
     private static string PathOf([CallerFilePath] string here = "") =>
-        Path.Combine(Path.GetDirectoryName(here)!, "Golden", "messages.txt");
+        Path.Combine(Path.GetDirectoryName(here)!, "..", "Serialization", "Golden", "messages.txt");
 }
