@@ -9,7 +9,7 @@ namespace Raft.Actors.Storage;
 /// </summary>
 internal static class FormatMarker
 {
-    public const string FileName = "format-15";
+    public static readonly string FileName = $"format-{StoredFormats.Directory.Written}";
 
     /// <summary>Verifies that a directory has this version's format or no journal, without changing anything.</summary>
     /// <exception cref="RaftConfigurationException">The directory has another format.</exception>

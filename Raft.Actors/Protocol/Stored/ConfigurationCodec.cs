@@ -9,7 +9,6 @@ namespace Raft.Actors.Protocol.Stored;
 /// </summary>
 internal static class ConfigurationCodec
 {
-    private const byte Version = 5;
     private const byte AwaitsPromotion = 0x80;
     private const byte HasMetadata = 0x40;
 
@@ -25,7 +24,7 @@ internal static class ConfigurationCodec
     public static EncodedPayload Encode(Configuration configuration)
     {
         var writer = new WireWriter(64 * (configuration.Servers.Length + 1));
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.Configuration.Written);
         Write(ref writer, configuration);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
@@ -40,7 +39,7 @@ internal static class ConfigurationCodec
         }
 
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a configuration");
+        StoredFormats.Configuration.Check(reader.Byte());
         var configuration = Read(ref reader);
         reader.End();
         return configuration;

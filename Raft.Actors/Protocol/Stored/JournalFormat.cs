@@ -10,34 +10,12 @@ namespace Raft.Actors.Protocol.Stored;
 /// </summary>
 internal static class JournalFormat
 {
-    /// <summary>The version that this library writes. Lower ones were never released.</summary>
-    public const byte Version = 9;
-
     public const string EarlierFormatRemedy =
         "Keep the data, read it with the version that wrote it, and copy it through the application into a new group";
 
-    /// <summary>Rejects an unsupported format version with an error that names the remedy.</summary>
-    /// <exception cref="MalformedMessageException">The version is not the supported one.</exception>
-    public static void CheckVersion(byte version, byte supported, string description)
-    {
-        if (version > supported)
-        {
-            throw new MalformedMessageException(
-                $"{description} in format {version} was written by a later version of RaftAkka; "
-                    + $"this version reads format {supported}. Run the version that wrote it, or a later one");
-        }
-
-        if (version != supported)
-        {
-            throw new MalformedMessageException(
-                $"{description} in format {version} was written by a development version of RaftAkka; "
-                    + $"this version reads format {supported}. {EarlierFormatRemedy}");
-        }
-    }
-
     public static void Write(ref WireWriter writer, HardStateChanged message)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.JournalEvent.Written);
         writer.Index(message.Term);
         writer.Server(message.VotedFor);
         writer.Checksum();
@@ -53,7 +31,7 @@ internal static class JournalFormat
 
     public static void Write(ref WireWriter writer, JournalIdentified message)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.JournalEvent.Written);
         writer.Journal(message.Journal);
         writer.Group(message.Group);
         writer.Checksum();
@@ -69,7 +47,7 @@ internal static class JournalFormat
 
     public static void Write(ref WireWriter writer, SurvivorSeen message)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.JournalEvent.Written);
         writer.Server(message.Server);
         writer.Checksum();
     }
@@ -89,7 +67,7 @@ internal static class JournalFormat
             throw new ArgumentException("the journal event contains no entries", nameof(message));
         }
 
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.JournalEvent.Written);
         EntryFormat.Write(ref writer, message.Entries);
         writer.Checksum();
     }
@@ -106,7 +84,7 @@ internal static class JournalFormat
 
     public static void Write(ref WireWriter writer, SafetyBroken message)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.JournalEvent.Written);
         writer.Index(message.CommitIndex);
         writer.Text(message.Reason);
         writer.Checksum();
@@ -122,7 +100,7 @@ internal static class JournalFormat
 
     public static void Write(ref WireWriter writer, SafetyRestored message)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.JournalEvent.Written);
         writer.Checksum();
     }
 
@@ -135,7 +113,7 @@ internal static class JournalFormat
     /// <summary>Verifies an event's version and checksum, and returns a reader for the fields between them.</summary>
     private static WireReader ReadBody(ref WireReader reader)
     {
-        CheckVersion(reader.Byte(), Version, "a journal event");
+        StoredFormats.JournalEvent.Check(reader.Byte());
         return reader.CheckedBody();
     }
 }

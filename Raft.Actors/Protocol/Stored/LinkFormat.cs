@@ -5,8 +5,6 @@ namespace Raft.Actors.Protocol.Stored;
 /// <summary>Serializes the parts of a transaction that the chain and the sessions keep.</summary>
 internal static class LinkFormat
 {
-    private const byte Version = 4;
-
     /// <summary>Returns an entry's link; null if the leader did not evaluate the command.</summary>
     /// <exception cref="MalformedMessageException">The data is malformed, or from another version.</exception>
     public static TransactionLink? Decode(EncodedPayload data)
@@ -23,14 +21,14 @@ internal static class LinkFormat
 
     public static void WriteHeader(ref WireWriter writer, TransactionId id, TransactionId predecessor)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.Transaction.Written);
         Write(ref writer, id);
         Write(ref writer, predecessor);
     }
 
     public static (TransactionId Id, TransactionId Predecessor) ReadHeader(ref WireReader reader)
     {
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a transaction");
+        StoredFormats.Transaction.Check(reader.Byte());
         return (ReadId(ref reader), ReadId(ref reader));
     }
 

@@ -5,7 +5,6 @@ namespace Raft.Actors.Protocol.Stored;
 /// <summary>Serializes the steps of a manual snapshot restore: requests, log entry data and replies.</summary>
 internal static class RestoreFormat
 {
-    private const byte EntryVersion = 3;
     private const byte Foreign = 1;
     private const byte ForWaitingGroup = 2;
 
@@ -55,7 +54,7 @@ internal static class RestoreFormat
     public static EncodedPayload Encode(RestoreRequest step)
     {
         var writer = new WireWriter(step is RestoreBlock { Bytes.Length: var length } ? length + 32 : 32);
-        writer.Byte(EntryVersion);
+        writer.Byte(StoredFormats.RestoreStep.Written);
         switch (step)
         {
             case BeginRestore begin:
@@ -88,7 +87,7 @@ internal static class RestoreFormat
     public static RestoreRequest Decode(EntryKind kind, EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), EntryVersion, "a restore step");
+        StoredFormats.RestoreStep.Check(reader.Byte());
         RestoreRequest step = kind switch
         {
             EntryKind.BeginRestore => reader.Bool() ? new CancelRestore(reader.Index()) : ReadBegin(ref reader),

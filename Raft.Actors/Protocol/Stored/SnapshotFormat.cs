@@ -15,7 +15,7 @@ internal static class SnapshotFormat
 
     public static void Write(ref WireWriter writer, SnapshotChunk message)
     {
-        writer.Byte(JournalFormat.Version);
+        writer.Byte(StoredFormats.SnapshotChunk.Written);
         writer.Index(message.Number);
         writer.Index(message.Chunk);
         writer.Bytes(message.Bytes.Span);
@@ -24,7 +24,7 @@ internal static class SnapshotFormat
 
     public static SnapshotChunk ReadChunk(ref WireReader reader)
     {
-        JournalFormat.CheckVersion(reader.Byte(), JournalFormat.Version, "a snapshot chunk");
+        StoredFormats.SnapshotChunk.Check(reader.Byte());
         var body = reader.CheckedBody();
         var chunk = new SnapshotChunk(body.Index(), body.Int(), body.Bytes());
         body.End();
@@ -33,14 +33,14 @@ internal static class SnapshotFormat
 
     public static void Write(ref WireWriter writer, SnapshotBegun message)
     {
-        writer.Byte(JournalFormat.Version);
+        writer.Byte(StoredFormats.JournalEvent.Written);
         writer.Index(message.Number);
         writer.Checksum();
     }
 
     public static SnapshotBegun ReadBegun(ref WireReader reader)
     {
-        JournalFormat.CheckVersion(reader.Byte(), JournalFormat.Version, "a journal event");
+        StoredFormats.JournalEvent.Check(reader.Byte());
         var body = reader.CheckedBody();
         var message = new SnapshotBegun(body.Index());
         body.End();
@@ -49,7 +49,7 @@ internal static class SnapshotFormat
 
     public static void Write(ref WireWriter writer, SnapshotCompleted message)
     {
-        writer.Byte(JournalFormat.Version);
+        writer.Byte(StoredFormats.SnapshotEvent.Written);
         writer.Index(message.Snapshots.Length);
         foreach (var snapshot in message.Snapshots)
         {
@@ -70,7 +70,7 @@ internal static class SnapshotFormat
 
     public static SnapshotCompleted ReadCompleted(ref WireReader reader)
     {
-        JournalFormat.CheckVersion(reader.Byte(), JournalFormat.Version, "a journal event");
+        StoredFormats.SnapshotEvent.Check(reader.Byte());
         var body = reader.CheckedBody();
         var snapshots = new StoredSnapshot[body.Count(MinimumSnapshotSize)];
         for (var i = 0; i < snapshots.Length; i++)

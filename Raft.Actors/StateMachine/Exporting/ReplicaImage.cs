@@ -12,13 +12,11 @@ namespace Raft.Actors.StateMachine.Exporting;
 /// <param name="Version">The state machine version at that entry.</param>
 internal sealed record ImageHead(long Index, long Term, long Timestamp, int Version)
 {
-    private const byte Format = 1;
-
     /// <exception cref="MalformedMessageException">The block is malformed, or was written by another release.</exception>
     public static ImageHead Read(ReadOnlyMemory<byte> block)
     {
         var reader = new WireReader(block);
-        JournalFormat.CheckVersion(reader.Byte(), Format, "the image of a replica");
+        StoredFormats.ReplicaImage.Check(reader.Byte());
         var head = new ImageHead(reader.Index(), reader.Index(), reader.Signed(), reader.Int());
         reader.End();
         return head;
@@ -27,7 +25,7 @@ internal sealed record ImageHead(long Index, long Term, long Timestamp, int Vers
     public byte[] Write()
     {
         var writer = new WireWriter(64);
-        writer.Byte(Format);
+        writer.Byte(StoredFormats.ReplicaImage.Written);
         writer.Index(Index);
         writer.Index(Term);
         writer.Signed(Timestamp);

@@ -15,8 +15,6 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <param name="LastSkip">The index of the last skip entry that the state has honored; 0 if there is none.</param>
 internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int Version, long LastSkip)
 {
-    private const byte Format = 1;
-
     /// <summary>The progress of a manual restore; empty if there has never been one.</summary>
     public ReadOnlyMemory<byte> Restore { get; init; }
 
@@ -27,7 +25,7 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     public static Bookmark Read(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> sessions)
     {
         var reader = new WireReader(bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Format, "the bookmark of an on-disk state");
+        StoredFormats.Bookmark.Check(reader.Byte());
         var body = reader.CheckedBody();
         var bookmark = new Bookmark(body.Group(), body.Index(), body.Index(), body.Int(), body.Index());
         sessions = body.Block();
@@ -42,7 +40,7 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     public byte[] Write(Sessions.SessionTable sessions)
     {
         var writer = new WireWriter(1024);
-        writer.Byte(Format);
+        writer.Byte(StoredFormats.Bookmark.Written);
         writer.Group(Group);
         writer.Index(Index);
         writer.Index(Term);

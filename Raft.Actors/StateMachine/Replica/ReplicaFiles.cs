@@ -19,7 +19,6 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
     public const int MaxBackups = 3;
 
     private const string StateName = "state";
-    private const byte Format = 3;
 
     public ReplicaFiles(string directory)
         : this(LocalFileSystem.Instance, directory)
@@ -44,7 +43,7 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
         try
         {
             var file = new WireReader(fileSystem.ReadAllBytes(MarksPath));
-            JournalFormat.CheckVersion(file.Byte(), Format, "the marks of a replica");
+            StoredFormats.ReplicaMarks.Check(file.Byte());
             var reader = file.CheckedBody();
             return new ReplicaMarks(
                 reader.Bool(),
@@ -74,7 +73,7 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
     public void WriteMarks(ReplicaMarks marks)
     {
         var writer = new WireWriter(256);
-        writer.Byte(Format);
+        writer.Byte(StoredFormats.ReplicaMarks.Written);
         writer.Bool(marks.IsCopy);
         writer.Bool(marks.Outvoted is not null);
         if (marks.Outvoted is { } outvoted)

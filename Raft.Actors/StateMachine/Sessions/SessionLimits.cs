@@ -18,8 +18,6 @@ namespace Raft.Actors.StateMachine.Sessions;
 internal readonly record struct SessionLimits(
     long Timeout, int MaxSessions, int MaxResults, int MaxResultBytes, long MaxRetainedBytes)
 {
-    private const byte Version = 2;
-
     public static SessionLimits Of(SessionSettings settings) => new(
         (long)settings.Timeout.TotalMilliseconds,
         settings.MaxSessions,
@@ -31,7 +29,7 @@ internal readonly record struct SessionLimits(
     public EncodedPayload Encode()
     {
         var writer = new WireWriter(32);
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.SessionLimits.Written);
         Write(ref writer);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
@@ -41,7 +39,7 @@ internal readonly record struct SessionLimits(
     public static SessionLimits Decode(EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a session limits record");
+        StoredFormats.SessionLimits.Check(reader.Byte());
         var limits = Read(ref reader);
         reader.End();
         return limits;

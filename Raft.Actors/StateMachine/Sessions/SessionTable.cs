@@ -48,8 +48,6 @@ internal sealed class SessionTable(PayloadCodec codec)
     // Keeps session ids below 2^53, the largest exact integer in JavaScript, until the year 2039.
     private const long IdsPerMillisecond = 4096;
 
-    private const byte Version = 5;
-
     // One byte each for the id, timeout, expiry time, lowest pending sequence number and result count.
     private const int MinimumSessionSize = 5;
 
@@ -203,7 +201,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// <summary>Serializes the table for a snapshot. No command may be pending.</summary>
     public void Write(ref WireWriter writer)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.Sessions.Written);
         writer.Index(_term);
         writer.Signed(_timestamp);
         writer.Index(_time);
@@ -262,7 +260,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// <exception cref="MalformedMessageException">The data is malformed or has a newer format version.</exception>
     public static SessionTable Read(ref WireReader reader, PayloadCodec codec)
     {
-        JournalFormat.CheckVersion(reader.Byte(), Version, "the session table");
+        StoredFormats.Sessions.Check(reader.Byte());
         var table = new SessionTable(codec)
         {
             _term = reader.Index(),

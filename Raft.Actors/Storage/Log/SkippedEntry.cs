@@ -9,13 +9,11 @@ namespace Raft.Actors.Storage.Log;
 /// <param name="Term">The term of the skipped entry.</param>
 internal readonly record struct SkippedEntry(long At, long Index, long Term)
 {
-    private const byte Version = 1;
-
     /// <summary>Encodes the payload of a skip entry.</summary>
     internal static EncodedPayload Encode(long index, long term)
     {
         var writer = new WireWriter(32);
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.Skip.Written);
         writer.Index(index);
         writer.Index(term);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
@@ -26,7 +24,7 @@ internal readonly record struct SkippedEntry(long At, long Index, long Term)
     internal static SkippedEntry Of(LogEntry entry)
     {
         var reader = new WireReader(entry.Data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a skip entry");
+        StoredFormats.Skip.Check(reader.Byte());
         var skipped = new SkippedEntry(entry.Index, reader.Index(), reader.Index());
         reader.End();
         return skipped;

@@ -26,8 +26,6 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
     /// </summary>
     public const long ExpiryMilliseconds = 30 * 60_000;
 
-    private const byte Version = 1;
-
     private BeginRestore? _target;
     private IUpload? _upload;
     private PreparedState? _prepared;
@@ -269,7 +267,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
     private void WriteHeader(ref WireWriter writer)
     {
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.RestoreProgress.Written);
         writer.Index(_completedId);
         RestoreFormat.Write(ref writer, _completed ?? new SnapshotRestored(0, 0, 0));
         writer.Index(_id);
@@ -279,7 +277,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
     private void ReadHeader(ref WireReader reader)
     {
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a restore");
+        StoredFormats.RestoreProgress.Check(reader.Byte());
         _completedId = reader.Index();
         _completed = RestoreFormat.ReadRestored(ref reader);
         _completed = _completedId == 0 ? null : _completed;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Actors.Storage.Segments;
 
@@ -16,7 +17,7 @@ internal sealed record SegmentHeader(string PersistenceId, long Ordinal, long Fi
     private const int FixedLength = 44;
     private const int NotReused = -1;
 
-    private static ReadOnlySpan<byte> Magic => "RAFTSEG2"u8;
+    private static readonly byte[] Magic = [.. "RAFTSEG"u8, (byte)('0' + StoredFormats.JournalSegment.Written)];
 
     /// <summary>The number of fingerprints that follow the header in a <see cref="ReusedFile"/>; null in a new file.</summary>
     public int? OldSectors { get; init; }
@@ -34,7 +35,7 @@ internal sealed record SegmentHeader(string PersistenceId, long Ordinal, long Fi
     {
         var id = Encoding.UTF8.GetBytes(PersistenceId);
         var bytes = new byte[FixedLength + id.Length];
-        Magic.CopyTo(bytes);
+        Magic.CopyTo(bytes, 0);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), id.Length);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(16), FirstSequenceNr);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(24), DeletedTo);

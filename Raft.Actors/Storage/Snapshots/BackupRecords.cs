@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Actors.Storage.Snapshots;
 
@@ -35,13 +36,15 @@ internal sealed class BackupRecords
 {
     public const int PrefixBytes = 1 + sizeof(int);
 
+    private static readonly byte[] MagicBytes = [.. "RAFTBKUP"u8, StoredFormats.Backup.Written];
+
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private uint _checksum;
 
     public BackupRecords() => _buffer.Write(Magic);
 
     /// <summary>The first bytes of a backup. The last one is the format version.</summary>
-    public static ReadOnlySpan<byte> Magic => "RAFTBKUP\u0004"u8;
+    public static ReadOnlySpan<byte> Magic => MagicBytes;
 
     /// <summary>The number of bytes that <see cref="Take"/> would return.</summary>
     public int BufferedBytes => _buffer.WrittenCount;

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Actors.Storage.Snapshots;
 
@@ -11,7 +12,7 @@ internal static class Checkpoint
 {
     private static readonly byte[] Bytes =
     [
-        (byte)SnapshotSection.Header, 1, 0, 0, 0, SnapshotFrames.Version,
+        (byte)SnapshotSection.Header, 1, 0, 0, 0, StoredFormats.Snapshot.Written,
         (byte)SnapshotSection.Checkpoint, 0, 0, 0, 0,
     ];
 

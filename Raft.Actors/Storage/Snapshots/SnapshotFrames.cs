@@ -34,7 +34,6 @@ internal enum SnapshotSection : byte
 /// </summary>
 internal static class SnapshotFrames
 {
-    public const byte Version = 1;
     public const int PrefixBytes = 1 + sizeof(int);
 
     /// <summary>
@@ -48,7 +47,7 @@ internal static class SnapshotFrames
     {
         var prefix = new byte[PrefixBytes];
         yield return WritePrefix(prefix, SnapshotSection.Header, 1);
-        yield return new[] { Version };
+        yield return new[] { StoredFormats.Snapshot.Written };
         foreach (var block in library)
         {
             yield return WritePrefix(prefix, SnapshotSection.Library, block.Length);
@@ -184,7 +183,7 @@ internal sealed class FrameReader
             throw new MalformedMessageException("the snapshot header has no version");
         }
 
-        JournalFormat.CheckVersion(header[0], SnapshotFrames.Version, "a snapshot");
+        StoredFormats.Snapshot.Check(header[0]);
         _hasHeader = true;
     }
 }

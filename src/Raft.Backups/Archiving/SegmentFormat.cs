@@ -43,7 +43,6 @@ internal sealed record ArchiveSegment(LogPosition Previous, ImmutableArray<LogEn
 /// </remarks>
 internal static class SegmentFormat
 {
-    private const byte Version = 3;
     private const int MinimumSkipSize = 3;
     private const int BlockBytes = 60 * 1024;
 
@@ -149,7 +148,7 @@ internal static class SegmentFormat
     private static PooledBytes EncodeHeader(string key, ArchiveSegment segment)
     {
         var writer = new WireWriter(sizeHint: 1024);
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.ArchiveSegment.Written);
         writer.Text(key);
         writer.Index(segment.Previous.Index);
         writer.Index(segment.Previous.Term);
@@ -186,7 +185,7 @@ internal static class SegmentFormat
     private static PooledBytes EncodeEntries(ImmutableArray<LogEntry> entries)
     {
         var writer = new WireWriter(EntryFormat.SizeHint(entries));
-        writer.Byte(Version);
+        writer.Byte(StoredFormats.ArchiveSegment.Written);
         EntryFormat.Write(ref writer, entries);
         writer.Checksum();
         return writer.ToPooled();
@@ -203,7 +202,7 @@ internal static class SegmentFormat
     private static WireReader OpenBlock(byte[] block)
     {
         var reader = new WireReader(block);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a segment of the log archive");
+        StoredFormats.ArchiveSegment.Check(reader.Byte());
         return reader.CheckedBody();
     }
 

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Backups.Stores;
@@ -33,14 +34,14 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
 
     private IEnumerable<string> KeyIds => keys.Ids.Select(static id => $"{id:x16}");
 
-    private static ReadOnlySpan<byte> Magic => "RAFTZSTD\u0001"u8;
+    private static readonly byte[] Magic = [.. "RAFTZSTD"u8, StoredFormats.StoredObject.Written];
 
     /// <summary>Writes an object to a stream, which stays open. If <paramref name="write"/> fails, it gets no end.</summary>
     public async Task EncodeAsync(Stream output, Func<Stream, Task> write, CancellationToken cancellationToken)
     {
         var header = new byte[HeaderBytes];
         var id = keys.Ids.FirstOrDefault();
-        Magic.CopyTo(header);
+        Magic.CopyTo(header.AsSpan());
         header[MagicBytes] = Encrypts ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteUInt64BigEndian(header.AsSpan(IdOffset), id);
         RandomNumberGenerator.Fill(header.AsSpan(SaltOffset..ChecksumOffset));
@@ -258,10 +259,9 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
                 return;
             }
 
-            if (start.Length >= MagicBytes && header[MagicBytes - 1] != Magic[^1])
+            if (start.Length >= MagicBytes && !StoredFormats.StoredObject.IsReadable(header[MagicBytes - 1]))
             {
-                throw new InvalidDataException(
-                    $"the data has encoding version {header[MagicBytes - 1]}; this version of RaftAkka reads {Magic[^1]}");
+                throw new InvalidDataException(StoredFormats.StoredObject.DescribeRefusal(header[MagicBytes - 1]));
             }
 
             _chunks = start.Length == HeaderBytes ? codec.ReadHeader(header) : throw Truncated();

@@ -37,7 +37,7 @@ internal sealed class KeyExpiry
 
     public int Count => _entries.Count;
 
-    public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
+    public static bool IsCommand(ReadOnlySpan<byte> bytes) => KeyValueCommandCodec.Is(Kind, bytes);
 
     public void Add(ExpiringEntry entry) => _entries.Add(entry);
 

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Collections.StateMachine;
 
@@ -10,7 +11,11 @@ namespace Raft.Collections.StateMachine;
 internal static class KeyValueCommandCodec
 {
     /// <summary>The format version, stored in the first byte.</summary>
-    public const byte FormatVersion = 2;
+    public static byte FormatVersion => StoredFormats.KeyCommand.Written;
+
+    /// <summary>Returns whether bytes begin a command of a kind, without decoding them.</summary>
+    public static bool Is(byte kind, ReadOnlySpan<byte> bytes) =>
+        bytes is [var version, var found, ..] && version == FormatVersion && found == kind;
 
     public static byte[] Encode(in KeyValueCommand command)
     {

@@ -23,7 +23,7 @@ internal static class KeyValueQuota
     // Stored in the byte where a single command has its KeyValueCommandKind.
     private const byte Kind = 129;
 
-    public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
+    public static bool IsCommand(ReadOnlySpan<byte> bytes) => KeyValueCommandCodec.Is(Kind, bytes);
 
     /// <summary>Creates the request that sets the quota.</summary>
     public static Apply CreateRequest(long quotaBytes)

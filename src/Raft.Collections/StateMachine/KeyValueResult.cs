@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Collections.StateMachine;
 
@@ -31,7 +32,7 @@ internal enum KeyValueResultKind : byte
 /// <param name="Reason">The error message for <see cref="KeyValueResultKind.Malformed"/>; otherwise empty.</param>
 internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, long Version, string Reason = "")
 {
-    private const byte FormatVersion = 2;
+    private static byte FormatVersion => StoredFormats.KeyResult.Written;
 
     /// <summary>The failure for <see cref="KeyValueResultKind.QuotaExceeded"/>; otherwise null.</summary>
     public QuotaExceeded? Refusal { get; private init; }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Collections.StateMachine;
 
@@ -14,11 +15,12 @@ namespace Raft.Collections.StateMachine;
 internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota, long minVersion, KeyClock clock)
     : ICanonicalSnapshot
 {
-    public const byte FormatVersion = 4;
     public const int HeaderBytes = 4 + (4 * sizeof(long));
     public const int EntryHeaderBytes = sizeof(long) + sizeof(int) + sizeof(int) + sizeof(long);
 
     private const int BlockBytes = 64 * 1024;
+
+    public static byte FormatVersion => StoredFormats.Keys.Written;
 
     public static ReadOnlySpan<byte> Magic => "RKV"u8;
 

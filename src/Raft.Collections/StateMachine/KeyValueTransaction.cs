@@ -12,7 +12,7 @@ internal static class KeyValueTransaction
     // Stored in the byte where a single command has its KeyValueCommandKind.
     private const byte Kind = 128;
 
-    public static bool IsTransaction(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
+    public static bool IsTransaction(ReadOnlySpan<byte> bytes) => KeyValueCommandCodec.Is(Kind, bytes);
 
     public static byte[] Encode(IEnumerable<KeyValueCommand> commands)
     {

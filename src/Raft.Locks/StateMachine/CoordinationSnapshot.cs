@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Stored;
+
 namespace Raft.Locks.StateMachine;
 
 /// <summary>
@@ -11,7 +13,7 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
     /// The snapshot format and its version. Raise the version with any change to <see cref="SavedBlock"/> or
     /// <see cref="NamesPerBlock"/>.
     /// </summary>
-    public string Format => "coordination/2";
+    public string Format => $"coordination/{StoredFormats.Locks.Written}";
 
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()

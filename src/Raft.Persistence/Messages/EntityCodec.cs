@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Persistence.Messages;
 
@@ -8,7 +9,7 @@ namespace Raft.Persistence.Messages;
 /// </summary>
 internal static class EntityCodec
 {
-    public const byte Version = 2;
+    public static byte Version => StoredFormats.EntityMessage.Written;
 
     public static byte[] Encode(EntityCommand command) => Encode(command, WriteCommand);
 
@@ -21,10 +22,10 @@ internal static class EntityCodec
     /// <summary>
     /// Returns whether a command is <see cref="DeleteEvents"/> or <see cref="DeleteSnapshotRange"/>, without decoding it.
     /// </summary>
-    public static bool IsDeletion(ReadOnlySpan<byte> command) => command is [Version, 2 or 4, ..];
+    public static bool IsDeletion(ReadOnlySpan<byte> command) => command is [var version, 2 or 4, ..] && version == Version;
 
     /// <summary>Returns whether the bytes start a <see cref="StartImport"/> command.</summary>
-    public static bool IsStartOfImport(ReadOnlySpan<byte> command) => command is [Version, 7, ..];
+    public static bool IsStartOfImport(ReadOnlySpan<byte> command) => command is [var version, 7, ..] && version == Version;
 
     public static EntityQuery DecodeQuery(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadQuery);
 
@@ -41,7 +42,7 @@ internal static class EntityCodec
     private static T Decode<T>(ReadOnlyMemory<byte> bytes, FieldReader<T> read)
     {
         var reader = new WireReader(bytes);
-        if (reader.Byte() is not Version and var version)
+        if (reader.Byte() is var version && version != Version)
         {
             throw new MalformedMessageException($"the message has version {version}, and this software reads {Version}");
         }

@@ -18,7 +18,7 @@ internal readonly record struct StateMark(long Position, long Stamp)
     /// as the empty state, which results in a full transfer.
     /// </summary>
     public static StateMark Read(ReadOnlySpan<byte> bytes) =>
-        bytes is { Length: Size } and [TransferFormat.Version, ..]
+        bytes.Length == Size && bytes[0] == TransferFormat.Version
         && new StateMark(BinaryPrimitives.ReadInt64LittleEndian(bytes[1..]), BinaryPrimitives.ReadInt64LittleEndian(bytes[9..]))
             is { Position: >= 0, Stamp: >= 0 } mark
             ? mark

@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 
@@ -20,14 +21,14 @@ internal sealed record TransferEnd(long Items);
 /// </summary>
 internal static class TransferFormat
 {
-    public const byte Version = 3;
+    public static byte Version => StoredFormats.EntityTransfer.Written;
 
     /// <summary>Returns a reader of a block's items.</summary>
     /// <exception cref="InvalidDataException">The block has another format.</exception>
     public static WireReader Open(ReadOnlyMemory<byte> block)
     {
         var reader = new WireReader(block);
-        if (reader.Byte() is not Version and var version)
+        if (reader.Byte() is var version && version != Version)
         {
             throw new InvalidDataException(
                 $"The entities have format {version}, but this version reads only format {Version}. Use the version of "

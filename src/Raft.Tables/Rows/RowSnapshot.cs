@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using System.Text;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Tables.Rows;
 
@@ -14,7 +16,7 @@ internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
 
     public string Format => "rows/4";
 
-    private static ReadOnlySpan<byte> Signature => "rows/4\n"u8;
+    private static readonly byte[] Signature = Encoding.ASCII.GetBytes($"rows/{StoredFormats.Rows.Written}\n");
 
     public static bool IsFirstBlock(ReadOnlySpan<byte> block) => block.StartsWith(Signature);
 

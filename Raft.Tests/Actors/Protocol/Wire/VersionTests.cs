@@ -22,7 +22,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void Peer_message_of_a_development_version_keeps_only_its_header() => Assert.Equal(
+    public void Peer_message_of_an_earlier_version_keeps_only_its_header() => Assert.Equal(
         new UnknownVersionMessage(Header with { Version = 1 }, "p.hb"),
         Serializer.Read(Convert.FromHexString("010167016101620701"), "p.hb"));
 
@@ -38,21 +38,21 @@ public sealed class VersionTests
         Assert.Throws<ArgumentException>(() => Serializer.ToBinary(new Heartbeat(Header with { Version = 1 }, 1)));
 
     [Theory]
-    [InlineData("j.h", JournalFormat.Version + 1)]
+    [InlineData("j.h", 10)]
     [InlineData("j.e", 200)]
     public void Journal_event_of_a_later_version_is_rejected_with_both_format_numbers(string manifest, byte version)
     {
         var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { version, 1, 1 }, manifest));
         Assert.Contains("written by a later version of RaftAkka", failure.Message, StringComparison.Ordinal);
         Assert.Contains($"format {version}", failure.Message, StringComparison.Ordinal);
-        Assert.Contains($"reads format {JournalFormat.Version}", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"reads format {StoredFormats.JournalEvent.Written}", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Prerelease_SnapshotCompleted_event_is_rejected_with_migration_advice()
+    public void SnapshotCompleted_event_of_an_earlier_version_is_rejected_with_migration_advice()
     {
         var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { 1, 1, 1 }, "j.sc"));
-        Assert.Contains("written by a development version", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("written by an earlier version", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

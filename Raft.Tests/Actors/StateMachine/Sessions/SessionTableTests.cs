@@ -75,7 +75,7 @@ public sealed class SessionTableTests
     {
         var entry = new LogEntry(127, 5, EntryKind.RegisterSession, Samples.FirstSessionLimits, default, _harness.Now);
         var refused = Assert.Throws<MalformedMessageException>(() => _harness.Table.Decide(entry));
-        Assert.Contains("a development version", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("an earlier version", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Stored;
 using Raft.Persistence.Store.Sqlite.Checksums;
 
 namespace Raft.Persistence.Store.Sqlite;
@@ -9,7 +10,7 @@ internal static class Schema
     public const int PageBytes = PageTrailer.PageBytes;
 
     /// <summary>The format version. Development versions wrote formats 1 to 4.</summary>
-    public const int Format = 5;
+    public static int Format => StoredFormats.EntityDatabase.Written;
 
     /// <summary>Pragmas with which a checkpoint fsyncs the database and the WAL, and a commit fsyncs neither.</summary>
     public const string SyncPragmas = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
