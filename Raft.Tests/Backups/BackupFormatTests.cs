@@ -58,11 +58,11 @@ public sealed class BackupFormatTests
     public async Task Backup_of_an_earlier_format_version_is_refused()
     {
         var backup = await WriteAsync();
-        backup[BackupRecords.Magic.Length - 1] = 3;
+        backup[BackupRecords.Magic.Length - 1] = 2;
 
         var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(new MemoryStream(backup)));
 
-        Assert.Contains("has format version 3", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("in format 2 was written by an earlier version", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -96,7 +96,7 @@ public sealed class BackupClient
     /// Keep clients away until the call returns, and repeat it after an interruption. Afterwards, restart the processes that
     /// host persistent actors, because an idle actor still responds from its memory.
     /// </summary>
-    /// <param name="backup">A seekable stream, positioned at the start of the backup. It is read twice.</param>
+    /// <param name="backup">A seekable stream, positioned at the start of the backup. It is read more than once.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Interrupts the restore.</param>
     /// <returns>The groups that were restored, or that a dry run would restore.</returns>
@@ -111,14 +111,17 @@ public sealed class BackupClient
         Stream backup, RestoreOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(backup);
-        var start = backup.CanSeek
-            ? backup.Position
-            : throw new ArgumentException(
+        if (!backup.CanSeek)
+        {
+            throw new ArgumentException(
                 "The backup is verified first, so it must be seekable; copy it to a file.", nameof(backup));
-        var manifest = await VerifyWithAsync(Codec, backup, cancellationToken).ConfigureAwait(false);
-        backup.Position = start;
-        using var decoded = Codec.DecodeBackup(backup);
-        return await RestoreAsync(manifest, decoded, options ?? new(), cancellationToken).ConfigureAwait(false);
+        }
+
+        options ??= new();
+        var verified = await VerifiedBackup.VerifyAsync(Codec, backup, options.SourceGroups, cancellationToken)
+            .ConfigureAwait(false);
+        using var decoded = verified.Open();
+        return await RestoreAsync(verified.Manifest, decoded, options, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -146,15 +149,16 @@ public sealed class BackupClient
     {
         ArgumentNullException.ThrowIfNull(backup);
         using var decoded = codec.DecodeBackup(backup);
-        return await VerifyDecodedAsync(decoded, cancellationToken).ConfigureAwait(false);
+        return await VerifyRecordsAsync(new BackupReader(decoded) { AcceptsFormat3 = true }, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Verifies the records of a backup.</summary>
-    internal static async Task<BackupManifest> VerifyDecodedAsync(Stream backup, CancellationToken cancellationToken)
+    internal static async Task<BackupManifest> VerifyRecordsAsync(BackupReader reader, CancellationToken cancellationToken)
     {
         try
         {
-            return await new BackupReader(backup).VerifyAsync(cancellationToken).ConfigureAwait(false);
+            return await reader.VerifyAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (BackupException failed)
         {

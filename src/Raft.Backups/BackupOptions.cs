@@ -30,6 +30,9 @@ public sealed record RestoreOptions : BackupOptions
     /// </summary>
     public string? SourceGroup { get; init; }
 
+    /// <summary>The names that the restored groups have in the backup; empty for all.</summary>
+    internal IReadOnlyList<string> SourceGroups => SourceGroup is { } source ? [source] : Groups;
+
     /// <summary>Whether to upload and check everything, and then discard it; false by default.</summary>
     public bool IsDryRun { get; init; }
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
@@ -28,6 +29,14 @@ internal sealed class BackupReader(Stream input)
     /// <summary>Called after each record has been read.</summary>
     public Func<BackupReader, ValueTask>? OnRecord { get; init; }
 
+    /// <summary>Whether a backup of format 3 is read too. Only <see cref="Format3Backup"/> can use its blocks.</summary>
+    public bool AcceptsFormat3 { get; init; }
+
+    public bool IsFormat3 { get; private set; }
+
+    /// <summary>The groups that the caller needs from a backup of format 3; empty for all.</summary>
+    public IReadOnlyList<string> WantedGroups { get; init; } = [];
+
     /// <summary>Reads the whole backup, and returns its manifest.</summary>
     /// <exception cref="BackupException">The backup ends with the reason why writing it failed.</exception>
     public async Task<BackupManifest> VerifyAsync(CancellationToken cancellationToken)
@@ -46,7 +55,7 @@ internal sealed class BackupReader(Stream input)
             await ReadAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        var manifest = BackupFormat.ReadManifest(Payload);
+        var manifest = IsFormat3 ? Format3Backup.ReadManifest(Payload, WantedGroups) : BackupFormat.ReadManifest(Payload);
         foreach (var part in manifest.Groups.Select(static group => group.Part))
         {
             if (part.Number > _parts.Count || _parts[part.Number - 1] != part.Digest)
@@ -123,7 +132,7 @@ internal sealed class BackupReader(Stream input)
     private static InvalidDataException Damaged(long offset) =>
         new($"the backup is damaged in the record at byte {offset}; use another copy or another backup");
 
-    private static void CheckMagic(ReadOnlySpan<byte> start)
+    private void CheckMagic(ReadOnlySpan<byte> start)
     {
         var magic = BackupRecords.Magic;
         if (!start.StartsWith(magic[..^1]))
@@ -131,10 +140,17 @@ internal sealed class BackupReader(Stream input)
             throw new InvalidDataException($"this is not a backup: it starts with {Convert.ToHexString(start)}");
         }
 
-        if (start[^1] != magic[^1])
+        IsFormat3 = start[^1] == Format3Backup.Version;
+        if (IsFormat3 && !AcceptsFormat3)
         {
             throw new InvalidDataException(
-                $"the backup has format version {start[^1]}; this version of RaftAkka reads {magic[^1]}");
+                $"the backup has format version {Format3Backup.Version}, so raftctl and the server are of different releases. "
+                + "Create a backup with the raftctl of the server's release, and restore it with that of the target's");
+        }
+
+        if (!StoredFormats.Backup.IsReadable(start[^1]))
+        {
+            throw new InvalidDataException(StoredFormats.Backup.DescribeRefusal(start[^1]));
         }
     }
 

@@ -82,13 +82,14 @@ internal static class BackupCommands
     {
         var isDryRun = restoring.IsDryRun;
         var query = Query([.. restoring.Groups], ("dry-run", isDryRun ? "true" : null), ("from", restoring.SourceGroup));
-        var manifest = await VerifyAsync(stored, stored.Length, codec, parsed);
+        var backup = await ProgressBar.RunAsync(parsed, "verifying", report => VerifiedBackup.VerifyAsync(
+            codec, stored, restoring.SourceGroups, default, pass => new ProgressStream(pass, pass.Length, report)));
         using var servers = options.ServersOf(parsed);
         var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
         var result = await ProgressBar.RunAsync(
             parsed,
             isDryRun ? "checking" : "restoring",
-            report => SendAsync(new Uri(url, query), manifest, stored, codec, isDryRun, report));
+            report => SendAsync(new Uri(url, query), backup, isDryRun, report));
         await PrintRestoredAsync(options, parsed, result, isDryRun ? $"{name} {WouldReplace}" : $"{name}: restored");
         if (!isDryRun)
         {
@@ -314,14 +315,14 @@ internal static class BackupCommands
 
     /// <summary>Sends the manifest and then the backup, and returns what the server restored.</summary>
     private static async Task<BackupManifest> SendAsync(
-        Uri url, BackupManifest manifest, Stream backup, ObjectCodec codec, bool isDryRun, Action<ProgressReport> report)
+        Uri url, VerifiedBackup backup, bool isDryRun, Action<ProgressReport> report)
     {
         using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
         using var idle = new CancellationTokenSource(RestoreIdleTimeout);
 
         // A server that refuses the credentials or the URL does not read the backup, and its response would be lost.
         client.DefaultRequestHeaders.ExpectContinue = true;
-        using var content = new RestoreContent(manifest, backup, codec, progress =>
+        using var content = new RestoreContent(backup, progress =>
         {
             idle.CancelAfter(RestoreIdleTimeout);
             report(progress);
@@ -393,16 +394,14 @@ internal static class BackupCommands
 
     private sealed class BrokenDownloadException(string message, Exception cause) : HttpRequestException(message, cause);
 
-    private sealed class RestoreContent(
-        BackupManifest manifest, Stream backup, ObjectCodec codec, Action<ProgressReport> report) : HttpContent
+    private sealed class RestoreContent(VerifiedBackup backup, Action<ProgressReport> report) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(
             Stream stream, TransportContext? context, CancellationToken cancellationToken)
         {
-            await new BackupWriter(stream).WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken);
-            await using var counted = new ProgressStream(backup, backup.Length, report);
-            backup.Position = 0;
-            await using var decoded = codec.DecodeBackup(counted);
+            var manifest = BackupFormat.Write(backup.Manifest);
+            await new BackupWriter(stream).WriteAsync(RecordKind.Manifest, manifest, cancellationToken);
+            await using var decoded = backup.Open(stored => new ProgressStream(stored, stored.Length, report));
             await decoded.CopyToAsync(stream, ReadBufferBytes, cancellationToken);
         }
 

@@ -14,11 +14,10 @@ internal static class BackupRows
     public static async IAsyncEnumerable<(string Group, RowView Row)> ReadAsync(
         Stream backup, ObjectCodec codec, string? onlyGroup, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var manifest = await BackupClient.VerifyWithAsync(codec, backup, cancellationToken);
-        backup.Position = 0;
-        await using var decoded = codec.DecodeBackup(backup);
+        var verified = await VerifiedBackup.VerifyAsync(codec, backup, onlyGroup is null ? [] : [onlyGroup], cancellationToken);
+        await using var decoded = verified.Open();
         var reader = new BackupReader(decoded);
-        var parts = from listed in manifest.Groups
+        var parts = from listed in verified.Manifest.Groups
                     where listed.Name == (onlyGroup ?? listed.Name)
                     orderby listed.Part.Number
                     select (listed.Name, listed.Part);

@@ -109,12 +109,11 @@ internal sealed class EntityCommands(ServerOptions options)
         var codec = options.Backups.CodecOf(parsed);
         var onlyGroup = parsed.GetValue(options.Group);
         await using var backup = await BackupFiles.OpenSeekableAsync(file, parsed);
-        var manifest = await BackupClient.VerifyWithAsync(codec, backup, token);
-        var group = manifest.Groups
+        var verified = await VerifiedBackup.VerifyAsync(codec, backup, onlyGroup is null ? [] : [onlyGroup], token);
+        var group = verified.Manifest.Groups
             .FirstOrDefault(held => held.Part.LastOffset is not null && held.Name == (onlyGroup ?? held.Name))
             ?? throw new IOException($"{file} has no entities in {onlyGroup ?? "any group"}; see 'raftctl backup verify'");
-        backup.Position = 0;
-        await using var decoded = codec.DecodeBackup(backup);
+        await using var decoded = verified.Open();
         var inspector = new BackupInspector(filter.Entity);
         await foreach (var block in new BackupReader(decoded).BlocksOfAsync(group.Part, token))
         {

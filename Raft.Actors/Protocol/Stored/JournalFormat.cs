@@ -11,7 +11,9 @@ namespace Raft.Actors.Protocol.Stored;
 internal static class JournalFormat
 {
     public const string EarlierFormatRemedy =
-        "Keep the data, read it with the version that wrote it, and copy it through the application into a new group";
+        "Run the build that wrote it, and save the data with that build's 'raftctl backup create' or 'raftctl archive export'. "
+        + "Then load that file into new servers with 'raftctl backup restore' "
+        + "(docs/operations/backup.md, Data from before 0.3.0)";
 
     public static void Write(ref WireWriter writer, HardStateChanged message)
     {

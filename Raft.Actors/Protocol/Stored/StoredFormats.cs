@@ -121,8 +121,8 @@ internal static class StoredFormats
 
     // Backups, archives and exports.
 
-    /// <summary>BackupRecords, and BackupFormat in Raft.Backups.</summary>
-    public static readonly StoredFormat Backup = new("a backup", oldest: 4, written: 4);
+    /// <summary>BackupRecords, and BackupFormat in Raft.Backups. Format3Backup converts version 3, with its states.</summary>
+    public static readonly StoredFormat Backup = new("a backup", oldest: 3, written: 4);
 
     /// <summary>ObjectCodec in Raft.Backups.</summary>
     public static readonly StoredFormat StoredObject = new("a compressed or encrypted object", oldest: 1, written: 1);

@@ -74,6 +74,20 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     }
 
     [PostgresFact]
+    public void Journal_of_commit_8e21cee7_is_refused_with_the_steps()
+    {
+        var settings = Settings with { ConnectionString = CreateDatabase() };
+        RaftStorage.Open(settings, N1, "kv").Dispose();
+        Execute(settings.ConnectionString, File.ReadAllText(Backups.Format3BackupTests.Recorded("postgres.sql")));
+
+        var start = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(settings, N1, "collections"));
+        var tool = Assert.Throws<RaftConfigurationException>(() => StoppedServer.Open(settings, N1, "collections"));
+
+        Assert.Matches("has changed nothing: .* in format 8 .*'raftctl backup create'", start.Message);
+        Assert.Equal(start.Message, tool.Message);
+    }
+
+    [PostgresFact]
     public void Servers_can_open_an_empty_database_concurrently()
     {
         var settings = Settings with { ConnectionString = CreateDatabase() };

@@ -80,7 +80,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
 
     /// <summary>
     /// Restores the backup in the body. It is preceded by a backup that has only its manifest, which the client can know only
-    /// by having verified the whole file. If entities are restored, the body has the backup twice: to check, and to restore.
+    /// by having verified the whole file.
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {

@@ -142,7 +142,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         }
 
         // A copy keeps the IDs of its original, which may have delivered the message meanwhile.
-        if (found is [var (group, only)] && (request.Groups.Count == 1 || id?.Format(group.Name) == query.Id))
+        if (found is [var (group, only)] && (request.Groups.Count == 1 || id?.IsOf(group.Name, query.Id!) is true))
         {
             return (group, new DataPage<EffectView>([only], Next: null));
         }

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Stored;
+
 namespace Raft.Backups.Archiving;
 
 /// <summary>An index that a timeline can restore.</summary>
@@ -161,10 +163,10 @@ internal sealed class ArchivedTimeline
 
     private ImmutableArray<Period> RequirePeriods()
     {
-        var cause = _contents.HasEarlierFormat ? "only a base in the format of an earlier release" : "no base";
-        return Periods.IsEmpty
-            ? throw new BackupException($"the archive has {cause} in a timeline '{Name}'{ListOthers()}")
-            : Periods;
+        var problem = _contents.HasEarlierFormat
+            ? $"timeline '{Name}' has the format of an earlier build. {JournalFormat.EarlierFormatRemedy}"
+            : $"the archive has no base in a timeline '{Name}'";
+        return Periods.IsEmpty ? throw new BackupException(problem + ListOthers()) : Periods;
     }
 
     private string? ListOthers() =>

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Archiving;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Backups.Archiving;
 
@@ -293,8 +294,10 @@ internal sealed class LogArchiver
                 return TimeSpan.Zero;
             }
 
-            problem = $"{Waits}, because {_group.Store.Location} has the log archive of its predecessor. Run 'raftctl archive "
-                + $"restore --latest', or {StartEmpty}";
+            problem = $"{Waits}, because {_group.Store.Location} has the log archive of its predecessor"
+                + (_predecessors.TrueForAll(static end => end.HasEarlierFormat)
+                    ? $", in the format of an earlier build. {JournalFormat.EarlierFormatRemedy}. Or run {StartEmpty}"
+                    : $". Run 'raftctl archive restore --latest', or {StartEmpty}");
         }
         catch (IOException failure)
         {

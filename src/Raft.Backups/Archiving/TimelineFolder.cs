@@ -21,6 +21,9 @@ internal sealed record TimelineEnd(TimelineFolder Folder, LogPosition Last, Mome
 
     public Timeline Timeline => Folder.Timeline;
 
+    /// <inheritdoc cref="TimelineContents.HasEarlierFormat"/>
+    public bool HasEarlierFormat { get; init; }
+
     /// <summary>Closes the timeline at this end. It is open again if it has grown beyond it, now or later.</summary>
     public Task CloseAsync(CancellationToken cancellationToken) => IsOpen
         ? Folder.MarkAsync(ArchiveNames.Join(ClosedExtension, Last.Index, Last.Term, Last.Timestamp), cancellationToken)
@@ -70,7 +73,8 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
                        where numbers.Length == 3
                        select new LogPosition(numbers[0], numbers[1], numbers[2]);
         var folders = listed.Where(static item => item.IsFolder).Select(static item => item.Name).ToList();
-        return new([.. bases], [.. folders.Where(ArchiveNames.IsHour)], [.. closedAt], folders.Contains("bases"));
+        var hasEarlierFormat = folders.Contains("bases") || folders.Contains("log");
+        return new([.. bases], [.. folders.Where(ArchiveNames.IsHour)], [.. closedAt], hasEarlierFormat);
     }
 
     /// <summary>Lists the segments that may have an entry or a later one, in the order of their first entries.</summary>
@@ -108,7 +112,10 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
         }
 
         var (last, end) = ends.DefaultIfEmpty().MaxBy(static candidate => candidate.Last.Index);
-        return new TimelineEnd(this, last, end, IsOpen: !contents.ClosedAt.Contains(last));
+        return new TimelineEnd(this, last, end, IsOpen: !contents.ClosedAt.Contains(last))
+        {
+            HasEarlierFormat = contents.HasEarlierFormat,
+        };
     }
 
     /// <summary>Writes an object that has only a name.</summary>

@@ -1,9 +1,12 @@
+using System.Buffers.Binary;
 using System.Data.Common;
 using System.Globalization;
 using System.Net.Sockets;
 using LinqToDB;
 using LinqToDB.DataProvider.PostgreSQL;
 using Npgsql;
+using Raft.Actors.Protocol.Primitives;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Settings;
@@ -51,6 +54,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         {
             var isRecorded = DatabaseMarker.Verify(settings, group, server, schema);
             CreateTables(connection);
+            RequireFormat(connection, group, server, schema);
             if (!isRecorded)
             {
                 DatabaseMarker.Write(settings, group, server, schema);
@@ -72,6 +76,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
                     $"raft.storage.connection-string: server {server} of group {group} has no journal there "
                     + $"(there is no table {JournalTable.Name}, {SnapshotTable.Name} or {JournalOwnerTable.Name})");
             }
+
+            RequireFormat(connection, group, server, schema);
 
             // The command may run on another machine, which has no such directory.
             return DirectoryLock.AcquireShared(Path.Combine(settings.Directory, group, server.Value), group, server, out _);
@@ -202,6 +208,24 @@ internal sealed class PostgresGroupStorage : GroupStorage
         }
 
         transaction.Commit();
+    }
+
+    /// <summary>Refuses a journal of another format. The node would fail to recover it, and restart for ever.</summary>
+    private static void RequireFormat(NpgsqlConnection connection, string group, ServerId server, string schema)
+    {
+        using var command = new NpgsqlCommand(
+            $"SELECT message FROM {JournalTable.Name} WHERE persistence_id = $1 AND NOT deleted ORDER BY sequence_number LIMIT 1",
+            connection);
+        command.Parameters.AddWithValue(PersistenceIdOf(group, server));
+
+        // A row that fails its checksum is damaged instead, which the recovery reports.
+        if (command.ExecuteScalar() is byte[] { Length: > sizeof(uint) } row && !StoredFormats.JournalEvent.IsReadable(row[0])
+            && BinaryPrimitives.ReadUInt32LittleEndian(row.AsSpan(^sizeof(uint))) == Crc32C.Of(row.AsSpan(..^sizeof(uint))))
+        {
+            throw new RaftConfigurationException(
+                $"server {server} of group {group} cannot use its journal in {schema}, and has changed nothing: "
+                + StoredFormats.JournalEvent.DescribeRefusal(row[0]));
+        }
     }
 
     // The search path may come from the role or the database, so the connection string does not tell the schema.

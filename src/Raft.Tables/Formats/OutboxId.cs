@@ -27,6 +27,15 @@ internal readonly record struct OutboxId(long Number, int Position, long Timesta
     public static OutboxId Require(string text) => Parse(text) ?? throw new RaftRequestException(
         new InvalidRequest($"'{text}' is not the ID of an outbox message; copy one from 'raftctl outbox list'"));
 
+    /// <summary>Returns when the message was sent, given the group's name in its row.</summary>
+    /// <remarks>A message from a backup of format 3 has its time after its group's name, and 0 as its timestamp.</remarks>
+    public long SentAt(string group) =>
+        Timestamp == 0 && long.TryParse(group.Split('-')[^1], CultureInfo.InvariantCulture, out var time) ? time : Timestamp;
+
+    /// <summary>Returns whether the text from which this ID was parsed names a group as the sender.</summary>
+    public bool IsOf(string group, string text) => text == Format(group)
+        || (Timestamp == 0 && text.Split('-') is [_, .., var time, _, _, _] && text == Format($"{group}-{time}"));
+
     /// <summary>Returns the ID that handlers and operators see.</summary>
     public string Format(string group) => FormattableString.Invariant($"{group}-{Timestamp}-{Number}-{Position}");
 }

@@ -124,7 +124,7 @@ internal sealed class DataReader(TypedStateMachine machine, DataQuery query)
         {
             State = isNext ? view.State : "waiting",
             OrderingKey = message.Key,
-            SentAt = RowText.TimeOf(message.Id.Timestamp),
+            SentAt = RowText.TimeOf(message.Id.SentAt(message.Group)),
         };
     }
 

@@ -89,7 +89,7 @@ internal sealed class EffectUsage(ReplicaContext replica, AppliedRows rows, Shar
         if (_oldest.Id != oldest.Id)
         {
             // The timestamp covers the time before a restart. It may be ahead of this clock, so the age is at least zero.
-            var age = Math.Max(0, replica.Clock.Now.ToUnixTimeMilliseconds() - oldest.Id.Timestamp);
+            var age = Math.Max(0, replica.Clock.Now.ToUnixTimeMilliseconds() - oldest.Id.SentAt(oldest.Group));
             _oldest = (oldest.Id, replica.Clock.HighResMonotonicClock - TimeSpan.FromMilliseconds(age));
         }
 

@@ -25,7 +25,8 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
     /// <exception cref="InvalidDataException">The backup is damaged, or lacks a typed state machine of that name.</exception>
     public async Task<List<string>> RunAsync(Stream backup, ObjectCodec codec, string name, CancellationToken cancellationToken)
     {
-        var manifest = await BackupClient.VerifyWithAsync(codec, backup, cancellationToken).ConfigureAwait(false);
+        var verified = await VerifiedBackup.VerifyAsync(codec, backup, [name], cancellationToken).ConfigureAwait(false);
+        var manifest = verified.Manifest;
         var group = manifest.Groups.FirstOrDefault(listed => listed.Name == name) ?? throw new InvalidDataException(
             $"the backup has no group '{name}'; pass one of "
             + string.Join(", ", manifest.Groups.Select(static listed => listed.Name)));
@@ -35,8 +36,7 @@ internal sealed class BackupCheck(Func<TypedStateMachine> factory, IEnumerable<T
             return [$"the data has passed migration {needed}, which this release lacks; keep all earlier migrations"];
         }
 
-        backup.Position = 0;
-        using var decoded = codec.DecodeBackup(backup);
+        using var decoded = verified.Open();
         var reader = new BackupReader(decoded);
         var machine = await LoadAsync(reader.BlocksOfAsync(group.Part, cancellationToken)).ConfigureAwait(false);
         Check(machine, cancellationToken);
