@@ -12,19 +12,8 @@ namespace Raft;
 /// Owns the storage of a process's Raft groups. It creates and validates the files or tables, locks them against other
 /// processes, and configures a journal plugin and a snapshot store plugin for each group (dissertation 3.8).
 /// </summary>
-/// <remarks>
-/// <c>AddRaft</c> and <see cref="RaftSystem"/> do this for you. Open the storage yourself only for an actor system that needs
-/// further setups: before you create the system, and release it after the system has terminated.
-/// </remarks>
-/// <example>
-/// Open the storage for an actor system:
-/// <code>
-/// var storage = RaftStorage.Open(config);
-/// var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
-/// storage.ReleaseWith(system);
-/// </code>
-/// </example>
-public sealed class RaftStorage : IDisposable
+/// <remarks>Open it before the actor system is created, and release it after that system has terminated.</remarks>
+internal sealed class RaftStorage : IDisposable
 {
     private const string Postgres = "raft.storage.provider = 'postgres'";
 

@@ -3,7 +3,7 @@ using Akka.Configuration;
 namespace Raft.Settings;
 
 /// <summary>Specifies where journals and snapshots are stored.</summary>
-public enum StorageProvider : byte
+internal enum StorageProvider : byte
 {
     /// <summary>The library's append-only segment files and snapshot files, in the server's directory.</summary>
     Files = 0,
@@ -18,7 +18,7 @@ public enum StorageProvider : byte
 /// <summary>Settings for storing a process's journals and snapshots (<c>raft.storage</c>).</summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.storage")]
-public sealed record RaftStorageSettings
+internal sealed record RaftStorageSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public RaftStorageSettings() => SettingsBinder.SetDefaults(this);

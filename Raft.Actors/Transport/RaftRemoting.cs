@@ -59,7 +59,7 @@ public static class RaftRemoting
     /// <exception cref="RaftConfigurationException">
     /// The certificate cannot be used; the message names the setting and the reason.
     /// </exception>
-    public static void RequireCertificate(Config systemConfig)
+    internal static void RequireCertificate(Config systemConfig)
     {
         ArgumentNullException.ThrowIfNull(systemConfig);
         if (!systemConfig.GetBoolean($"{Tcp}.enable-ssl", false))
@@ -87,7 +87,7 @@ public static class RaftRemoting
     /// A host name is resolved on this machine. A name that does not resolve is not reported here, because it causes an error
     /// elsewhere.
     /// </remarks>
-    public static string? ExposureOf(Config systemConfig)
+    internal static string? ExposureOf(Config systemConfig)
     {
         ArgumentNullException.ThrowIfNull(systemConfig);
         var ssl = $"{Tcp}.ssl";

@@ -15,8 +15,11 @@ public sealed class LayerTests
     private static readonly string[] PublicNamespaces =
     [
         "Raft", "Raft.Backups", "Raft.Collections", "Raft.Hosting", "Raft.Locks", "Raft.Messages",
-        "Raft.Persistence", "Raft.Settings", "Raft.TestKit",
+        "Raft.Persistence", "Raft.TestKit",
     ];
+
+    // All of its types are internal. It stays, so that a program with this using directive compiles.
+    private const string SettingsNamespace = "Raft.Settings";
 
     public static TheoryData<string> Projects => [.. Libraries, "Raft.Commands", "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
 
@@ -84,7 +87,7 @@ public sealed class LayerTests
 
         var mismatches = files
             .Where(file => SourceFiles.NamespaceOf(file.Lines) is { } name
-                && !PublicNamespaces.Contains(name)
+                && !PublicNamespaces.Append(SettingsNamespace).Contains(name)
                 && name != string.Join('.', [project, .. file.Path.Split('/')[..^1]]))
             .Select(static file => file.Path);
 

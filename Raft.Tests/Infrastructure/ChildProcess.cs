@@ -101,7 +101,7 @@ public sealed class ChildProcess : IDisposable
     }
 
     /// <summary>Starts a process that opens a server's storage, and returns once the storage is open.</summary>
-    public static ChildProcess HoldStorage(RaftStorageSettings settings, string group, string server)
+    internal static ChildProcess HoldStorage(RaftStorageSettings settings, string group, string server)
     {
         var child = Start(
             "hold-storage", settings.Provider.ToString(), settings.Directory, settings.ConnectionString, group, server);

@@ -79,7 +79,7 @@ public abstract class GroupTest : IDisposable
     /// Returns the settings of a server in a group of the given size, with timeouts short enough for a test but long enough
     /// for a busy machine.
     /// </summary>
-    protected virtual RaftSettings SettingsOf(int number, int size) => new()
+    private protected virtual RaftSettings SettingsOf(int number, int size) => new()
     {
         Group = "test",
         ServerId = Id(number),
@@ -132,8 +132,9 @@ public abstract class GroupTest : IDisposable
         };
         var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(Customize(environment))).WithMailbox(SupervisorMailbox));
         Network.Attach(settings.ServerId, new CurrentNodeRef(supervisor, Sys));
-        var server = new TestServer(settings, supervisor, applied, FaultyJournal.Control.Of(Sys, settings.ServerId.Value))
+        var server = new TestServer(supervisor, applied, FaultyJournal.Control.Of(Sys, settings.ServerId.Value))
         {
+            Settings = settings,
             Snapshots = TestSnapshotStore.Control.Of(Sys, settings.ServerId.Value),
         };
 
@@ -174,7 +175,7 @@ public abstract class GroupTest : IDisposable
     /// Starts one server of an already bootstrapped group without starting its peers. Its journal contains the initial
     /// configuration entry.
     /// </summary>
-    protected async Task<TestServer> StartWithoutPeers(RaftSettings settings, int size)
+    private protected async Task<TestServer> StartWithoutPeers(RaftSettings settings, int size)
     {
         await SeedJournal(NumberOf(settings.ServerId), 1, default, [LogBuilder.ConfigurationEntry(1, 1, ConfigurationOf(size))]);
         var server = StartServer(settings);
@@ -393,17 +394,16 @@ public abstract class GroupTest : IDisposable
 }
 
 /// <summary>A running server of a <see cref="GroupTest"/>.</summary>
-public sealed class TestServer(
-    RaftSettings settings, IActorRef supervisor, ConcurrentQueue<string> applied, FaultyJournal.Control journal)
+public sealed class TestServer(IActorRef supervisor, ConcurrentQueue<string> applied, FaultyJournal.Control journal)
 {
     private readonly TaskCompletionSource _termination = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public ServerId Id => settings.ServerId;
+    public ServerId Id => Settings.ServerId;
 
     /// <summary>Completes when the server was killed or has shut down.</summary>
     public Task Termination => _termination.Task;
 
-    public RaftSettings Settings => settings;
+    internal RaftSettings Settings { get; init; } = null!;
 
     public IActorRef Supervisor => supervisor;
 

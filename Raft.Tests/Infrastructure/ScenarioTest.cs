@@ -16,7 +16,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     /// <summary>
     /// Starts a server whose log has the given terms. The first entry is the configuration, and the others are commands.
     /// </summary>
-    protected async Task<TestServer> StartWithLog(
+    private protected async Task<TestServer> StartWithLog(
         RaftSettings settings, long term, Configuration configuration, params long[] terms)
     {
         await SeedJournal(NumberOf(settings.ServerId), term, default, LogOf(configuration, terms));
@@ -33,14 +33,14 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     ];
 
     /// <summary>Returns settings with which a server never starts an election.</summary>
-    protected static RaftSettings WithoutElections(RaftSettings settings) =>
+    private protected static RaftSettings WithoutElections(RaftSettings settings) =>
         settings with { HeartbeatTimeout = Never, ElectionTimeout = Never };
 
     /// <summary>
     /// Returns settings with which a server starts an election soon but never times out as candidate or leader, so only the
     /// test's probes drive the scenario.
     /// </summary>
-    protected static RaftSettings WithoutStepDown(RaftSettings settings) => settings with
+    private protected static RaftSettings WithoutStepDown(RaftSettings settings) => settings with
     {
         ElectionTimeout = Never,
         LeaderLeaseTimeout = Never,

@@ -25,46 +25,108 @@ public enum RaftRole : byte
 }
 
 /// <summary>The response to <see cref="GetStatus"/>: a node's state, for monitoring and tests.</summary>
-/// <param name="Group">The group's name.</param>
-/// <param name="ServerId">The server's id.</param>
-/// <param name="Role">The server's role.</param>
-/// <param name="Term">The current term.</param>
-/// <param name="VotedFor">
-/// The candidate that received this server's vote in the current term; none if it has not voted.
-/// </param>
-/// <param name="LeaderId">The leader's id; none if no leader is known.</param>
-/// <param name="LeaderAddress">
-/// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
-/// </param>
-/// <param name="CommitIndex">The index of the last entry known to be committed.</param>
-/// <param name="LastApplied">The index of the last entry that the state machine has applied.</param>
-/// <param name="FirstLogIndex">The index of the first entry in the log.</param>
-/// <param name="LastLogIndex">The index of the last entry in the log.</param>
-/// <param name="LastLogTerm">The term of the last entry in the log.</param>
-/// <param name="DurableIndex">The index of the last entry that is durable in the journal.</param>
-/// <param name="Configuration">The current configuration.</param>
-/// <param name="InFlight">On a leader, the number of commands accepted but not yet applied.</param>
-/// <param name="LastLeaderContact">On a follower, the time since the last leader contact; null if there was none.</param>
-/// <param name="Followers">On a leader, the replication status of each follower; otherwise empty.</param>
-public sealed record RaftStatus(
-    string Group,
-    ServerId ServerId,
-    RaftRole Role,
-    [Signed] long Term,
-    ServerId VotedFor,
-    ServerId LeaderId,
-    string? LeaderAddress,
-    [Signed] long CommitIndex,
-    [Signed] long LastApplied,
-    [Signed] long FirstLogIndex,
-    [Signed] long LastLogIndex,
-    [Signed] long LastLogTerm,
-    [Signed] long DurableIndex,
-    Configuration Configuration,
-    [Signed] int InFlight,
-    TimeSpan? LastLeaderContact,
-    ImmutableArray<FollowerStatus> Followers) : IRaftReply
+/// <remarks>A test creates one with an initializer, such as <c>new RaftStatus { Role = RaftRole.Leader }</c>.</remarks>
+public sealed record RaftStatus : IRaftReply
 {
+    /// <summary>Creates the status of a server that knows nothing yet.</summary>
+    public RaftStatus()
+    {
+    }
+
+    // The parameters are the first fields of the wire format, which finds their properties by name.
+    internal RaftStatus(
+        string group,
+        ServerId serverId,
+        RaftRole role,
+        [Signed] long term,
+        ServerId votedFor,
+        ServerId leaderId,
+        string? leaderAddress,
+        [Signed] long commitIndex,
+        [Signed] long lastApplied,
+        [Signed] long firstLogIndex,
+        [Signed] long lastLogIndex,
+        [Signed] long lastLogTerm,
+        [Signed] long durableIndex,
+        Configuration configuration,
+        [Signed] int inFlight,
+        TimeSpan? lastLeaderContact,
+        ImmutableArray<FollowerStatus> followers)
+    {
+        Group = group;
+        ServerId = serverId;
+        Role = role;
+        Term = term;
+        VotedFor = votedFor;
+        LeaderId = leaderId;
+        LeaderAddress = leaderAddress;
+        CommitIndex = commitIndex;
+        LastApplied = lastApplied;
+        FirstLogIndex = firstLogIndex;
+        LastLogIndex = lastLogIndex;
+        LastLogTerm = lastLogTerm;
+        DurableIndex = durableIndex;
+        Configuration = configuration;
+        InFlight = inFlight;
+        LastLeaderContact = lastLeaderContact;
+        Followers = followers;
+    }
+
+    /// <summary>The group's name.</summary>
+    public string Group { get; init; } = string.Empty;
+
+    /// <summary>The server's id.</summary>
+    public ServerId ServerId { get; init; }
+
+    /// <summary>The server's role.</summary>
+    public RaftRole Role { get; init; }
+
+    /// <summary>The current term.</summary>
+    public long Term { get; init; }
+
+    /// <summary>
+    /// The candidate that received this server's vote in the current term; none if it has not voted.
+    /// </summary>
+    public ServerId VotedFor { get; init; }
+
+    /// <summary>The leader's id; none if no leader is known.</summary>
+    public ServerId LeaderId { get; init; }
+
+    /// <summary>
+    /// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
+    /// </summary>
+    public string? LeaderAddress { get; init; }
+
+    /// <summary>The index of the last entry known to be committed.</summary>
+    public long CommitIndex { get; init; }
+
+    /// <summary>The index of the last entry that the state machine has applied.</summary>
+    public long LastApplied { get; init; }
+
+    /// <summary>The index of the first entry in the log.</summary>
+    public long FirstLogIndex { get; init; }
+
+    /// <summary>The index of the last entry in the log.</summary>
+    public long LastLogIndex { get; init; }
+
+    /// <summary>The term of the last entry in the log.</summary>
+    public long LastLogTerm { get; init; }
+
+    /// <summary>The index of the last entry that is durable in the journal.</summary>
+    public long DurableIndex { get; init; }
+
+    /// <summary>The current configuration.</summary>
+    public Configuration Configuration { get; init; } = Configuration.Empty;
+
+    /// <summary>On a leader, the number of commands accepted but not yet applied.</summary>
+    public int InFlight { get; init; }
+
+    /// <summary>On a follower, the time since the last leader contact; null if there was none.</summary>
+    public TimeSpan? LastLeaderContact { get; init; }
+
+    /// <summary>On a leader, the replication status of each follower; otherwise empty.</summary>
+    public ImmutableArray<FollowerStatus> Followers { get; init; } = [];
+
     /// <summary>The leader's entry in the configuration, with its metadata; null if no leader is known.</summary>
     [IgnoreMember] public Server? Leader => Configuration.Find(LeaderId);
 

@@ -119,7 +119,7 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <exception cref="ArgumentOutOfRangeException">
     /// The version is lower than the current one, whose commands may already be in the log.
     /// </exception>
-    public Configuration WithStateMachineVersion(int version)
+    internal Configuration WithStateMachineVersion(int version)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(version, StateMachineVersion);
         return Copy(Servers, version);

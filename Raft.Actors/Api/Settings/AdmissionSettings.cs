@@ -6,7 +6,7 @@ namespace Raft.Settings;
 /// For fairness, one sender may use at most eight times the capacity that remains free. Instances are immutable.
 /// </remarks>
 [SettingsSection("raft.admission")]
-public sealed record AdmissionSettings
+internal sealed record AdmissionSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public AdmissionSettings() => SettingsBinder.SetDefaults(this);

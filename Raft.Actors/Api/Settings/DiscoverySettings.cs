@@ -1,7 +1,7 @@
 namespace Raft.Settings;
 
 /// <summary>Specifies how the leader adds a newly discovered server that has no Raft state yet.</summary>
-public enum JoinPolicy : byte
+internal enum JoinPolicy : byte
 {
     /// <summary>Add the server as a nonvoter, and promote it to voter once it has caught up.</summary>
     Voter = 0,
@@ -22,7 +22,7 @@ public enum JoinPolicy : byte
 /// immutable.
 /// </remarks>
 [SettingsSection("raft.discovery")]
-public sealed record DiscoverySettings
+internal sealed record DiscoverySettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public DiscoverySettings() => SettingsBinder.SetDefaults(this);

@@ -5,7 +5,7 @@ namespace Raft.Settings;
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.integrity")]
-public sealed record IntegritySettings
+internal sealed record IntegritySettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public IntegritySettings() => SettingsBinder.SetDefaults(this);

@@ -3,7 +3,7 @@ namespace Raft.Settings;
 /// <summary>Settings for persisting the Raft log (<c>raft.journal</c>; dissertation 3.8).</summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.journal")]
-public sealed record JournalSettings
+internal sealed record JournalSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public JournalSettings() => SettingsBinder.SetDefaults(this);

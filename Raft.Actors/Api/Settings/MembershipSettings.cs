@@ -5,7 +5,7 @@ namespace Raft.Settings;
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.membership")]
-public sealed record MembershipSettings
+internal sealed record MembershipSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public MembershipSettings() => SettingsBinder.SetDefaults(this);

@@ -3,7 +3,7 @@ namespace Raft.Settings;
 /// <summary>Settings for the delivery of outbox messages (<c>raft.outbox</c>).</summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.outbox")]
-public sealed record OutboxSettings
+internal sealed record OutboxSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public OutboxSettings() => SettingsBinder.SetDefaults(this);

@@ -6,7 +6,7 @@ namespace Raft.Settings;
 /// <summary>
 /// Specifies how a server that is not the leader handles a request that requires the leader (dissertation 6.2).
 /// </summary>
-public enum ApplyOnFollower : byte
+internal enum ApplyOnFollower : byte
 {
     /// <summary>Respond with <see cref="NotLeader"/>, which carries the leader's id and address.</summary>
     Redirect = 0,
@@ -21,7 +21,7 @@ public enum ApplyOnFollower : byte
 /// </summary>
 /// <remarks>Instances are immutable and thread-safe.</remarks>
 [SettingsSection("raft")]
-public sealed record RaftSettings
+internal sealed record RaftSettings
 {
     private static readonly Lazy<Config> Reference =
         new(static () => ConfigurationFactory.FromResource("Raft.Actors.reference.conf", typeof(RaftSettings).Assembly));

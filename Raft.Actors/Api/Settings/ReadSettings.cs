@@ -3,7 +3,7 @@ namespace Raft.Settings;
 /// <summary>Settings for read timeouts, bounded staleness and leader leases (<c>raft.reads</c>; dissertation 6.4).</summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.reads")]
-public sealed record ReadSettings
+internal sealed record ReadSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public ReadSettings() => SettingsBinder.SetDefaults(this);

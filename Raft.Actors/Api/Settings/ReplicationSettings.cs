@@ -5,7 +5,7 @@ namespace Raft.Settings;
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.replication")]
-public sealed record ReplicationSettings
+internal sealed record ReplicationSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public ReplicationSettings() => SettingsBinder.SetDefaults(this);

@@ -6,7 +6,7 @@ namespace Raft.Settings;
 /// Instances are immutable.
 /// </remarks>
 [SettingsSection("raft.sessions")]
-public sealed record SessionSettings
+internal sealed record SessionSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public SessionSettings() => SettingsBinder.SetDefaults(this);

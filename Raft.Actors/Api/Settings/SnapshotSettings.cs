@@ -3,7 +3,7 @@ namespace Raft.Settings;
 /// <summary>Settings for snapshots and log compaction (<c>raft.snapshots</c>; dissertation 5).</summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.snapshots")]
-public sealed record SnapshotSettings
+internal sealed record SnapshotSettings
 {
     /// <summary>The value of <see cref="Plugin"/> that disables snapshots.</summary>
     public const string NoPlugin = "none";

@@ -3,7 +3,7 @@ namespace Raft.Settings;
 /// <summary>Settings for the timers of a <c>TypedStateMachine&lt;TState&gt;</c> (<c>raft.timers</c>).</summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.timers")]
-public sealed record TimerSettings
+internal sealed record TimerSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public TimerSettings() => SettingsBinder.SetDefaults(this);

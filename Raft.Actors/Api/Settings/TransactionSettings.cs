@@ -3,7 +3,7 @@ namespace Raft.Settings;
 /// <summary>The limits for the commands of a <c>TypedStateMachine</c> (<c>raft.transactions</c>).</summary>
 /// <remarks>The leader's values apply. Instances are immutable.</remarks>
 [SettingsSection("raft.transactions")]
-public sealed record TransactionSettings
+internal sealed record TransactionSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public TransactionSettings() => SettingsBinder.SetDefaults(this);

@@ -5,7 +5,7 @@ namespace Raft.Settings;
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.watch")]
-public sealed record WatchSettings
+internal sealed record WatchSettings
 {
     /// <summary>Creates the settings with the defaults of reference.conf.</summary>
     public WatchSettings() => SettingsBinder.SetDefaults(this);

@@ -4,7 +4,7 @@ namespace Raft;
 /// An optional interface for a state machine that needs to know the group's configuration, like hashicorp/raft's
 /// <c>ConfigurationStore</c>. Configurations are delivered in log order relative to commands, identically on every server.
 /// </summary>
-public interface IConfigurationObserver
+internal interface IConfigurationObserver
 {
     /// <summary>
     /// Called when a committed configuration entry is applied. The same rules for threading and exceptions apply as for

@@ -32,7 +32,10 @@ internal sealed class RecordFormat
     /// </exception>
     public RecordFormat(Type type)
     {
-        _constructor = type.GetConstructors().Single();
+        // A record that hides its constructor offers users one without parameters instead.
+        var offered = type.GetConstructors().Single();
+        var hidden = type.GetConstructors(AnyInstance).Where(static constructor => constructor.IsAssembly);
+        _constructor = offered.GetParameters() is [] ? hidden.SingleOrDefault(offered) : offered;
         _headers = type.IsAssignableTo(typeof(IPeerMessage)) ? 1 : 0;
         var parameters = _constructor.GetParameters();
         _required = parameters.Length - _headers;
@@ -41,7 +44,7 @@ internal sealed class RecordFormat
         var fields = new Dictionary<int, Field>();
         foreach (var property in type.GetProperties(AnyInstance).Where(static property => property.CanWrite))
         {
-            var parameter = Array.Find(parameters, parameter => parameter.Name == property.Name);
+            var parameter = Array.Find(parameters, one => property.Name.Equals(one.Name, StringComparison.OrdinalIgnoreCase));
             if (NumberOf(property, parameter) is not { } number)
             {
                 continue;

@@ -57,7 +57,7 @@ public sealed class RestoreCapacityTests(ITestOutputHelper output) : GroupTest(o
         Assert.Equal(1000, Text((await client.ReadAsync(Bytes(""))).Result).Length);
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) =>
+    private protected override RaftSettings SettingsOf(int number, int size) =>
         base.SettingsOf(number, size) with { Admission = new AdmissionSettings { DiskReserve = Reserve } };
 
     private protected override RaftEnvironment Customize(RaftEnvironment environment)

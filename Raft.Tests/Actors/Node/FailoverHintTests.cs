@@ -53,7 +53,7 @@ public sealed class FailoverHintTests(ITestOutputHelper output) : GroupTest(outp
         Assert.Equal(before.Term, (await StatusOf(this[2])).Term);
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         HeartbeatTimeout = TimeSpan.FromSeconds(2),
         ElectionTimeout = TimeSpan.FromSeconds(2),

@@ -9,7 +9,7 @@ namespace Raft.Tests.Actors.Node;
 /// </summary>
 public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(output)
 {
-    protected override RaftSettings SettingsOf(int number, int size)
+    private protected override RaftSettings SettingsOf(int number, int size)
     {
         var settings = base.SettingsOf(number, size);
         return settings with { Journal = settings.Journal with { StallTimeout = TimeSpan.FromMilliseconds(600) } };

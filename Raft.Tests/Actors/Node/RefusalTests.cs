@@ -25,7 +25,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         ["a negative term"] = (Header(2, 1, -1), "is negative"),
     };
 
-    protected override RaftSettings SettingsOf(int number, int size) =>
+    private protected override RaftSettings SettingsOf(int number, int size) =>
         base.SettingsOf(number, size) with { ApplyOnFollower = _onFollower };
 
     private ApplyOnFollower _onFollower;
@@ -134,7 +134,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     [Theory]
     [InlineData(ApplyOnFollower.Forward)]
     [InlineData(ApplyOnFollower.Redirect)]
-    public async Task Unlisted_type_is_rejected_in_process_as_it_is_over_the_network(ApplyOnFollower onFollower)
+    internal async Task Unlisted_type_is_rejected_in_process_as_it_is_over_the_network(ApplyOnFollower onFollower)
     {
         _onFollower = onFollower;
         StartGroup(3);
@@ -161,7 +161,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     [Theory]
     [InlineData(ApplyOnFollower.Forward)]
     [InlineData(ApplyOnFollower.Redirect)]
-    public async Task Command_that_cannot_be_deserialized_is_rejected_in_process_too(ApplyOnFollower onFollower)
+    internal async Task Command_that_cannot_be_deserialized_is_rejected_in_process_too(ApplyOnFollower onFollower)
     {
         _onFollower = onFollower;
         var codec = new PayloadCodec([typeof(Positive)]);

@@ -11,7 +11,7 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
 {
     private const int RequestCount = 3000;
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Admission = new AdmissionSettings { MaxCommandsInFlight = 500, MaxCommandsWaiting = 500 },
 

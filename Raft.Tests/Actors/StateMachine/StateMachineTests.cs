@@ -17,7 +17,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     private Func<string, object?>? _queryResultOf;
     private TimeSpan? _timeout;
 
-    protected override RaftSettings SettingsOf(int number, int size)
+    private protected override RaftSettings SettingsOf(int number, int size)
     {
         var settings = base.SettingsOf(number, size) with { StateMachineDispatcher = "raft.state-machine-dispatcher" };
         return _timeout is not { } timeout

@@ -16,7 +16,7 @@ public sealed class DataOriginTests : IDisposable
     [Theory]
     [InlineData(StorageProvider.Sqlite)]
     [InlineData(StorageProvider.Files)]
-    public void Copied_directory_is_rejected_and_the_original_is_accepted(StorageProvider journal)
+    internal void Copied_directory_is_rejected_and_the_original_is_accepted(StorageProvider journal)
     {
         Start("data", journal);
         Start("data", journal);
@@ -97,7 +97,7 @@ public sealed class DataOriginTests : IDisposable
     [Theory]
     [InlineData(StorageProvider.Sqlite)]
     [InlineData(StorageProvider.Files)]
-    public void With_NTFS_tunnelling_the_original_is_accepted_and_a_copy_is_rejected(StorageProvider journal)
+    internal void With_NTFS_tunnelling_the_original_is_accepted_and_a_copy_is_rejected(StorageProvider journal)
     {
         Start("data", journal);
         var origin = Tunnelled("data", static () => "2001-02-03T04:05:06.0000000Z");

@@ -160,7 +160,7 @@ public sealed class DamagedStorageTests : IDisposable
     [InlineData(StorageProvider.Sqlite, false)]
     [InlineData(StorageProvider.Files, true)]
     [InlineData(StorageProvider.Files, false)]
-    public async Task Inspect_neither_modifies_nor_creates_files(StorageProvider journal, bool isStopped)
+    internal async Task Inspect_neither_modifies_nor_creates_files(StorageProvider journal, bool isStopped)
     {
         var stored = await StoredFiles.CreateAsync(journal, isStopped, writes: 10);
         StoredFiles.LayOut(Root, stored.Files);
@@ -200,7 +200,7 @@ public sealed class DamagedStorageTests : IDisposable
     [Theory]
     [InlineData(StorageProvider.Sqlite)]
     [InlineData(StorageProvider.Files)]
-    public async Task Readers_share_the_journal_lock_but_exclude_the_server(StorageProvider journal)
+    internal async Task Readers_share_the_journal_lock_but_exclude_the_server(StorageProvider journal)
     {
         var stored = await StoredFiles.CreateAsync(journal, isStopped: true, writes: 3);
         StoredFiles.LayOut(Root, With(stored, "lock", []));

@@ -46,7 +46,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     [Theory]
     [InlineData(StorageProvider.Sqlite)]
     [InlineData(StorageProvider.Files)]
-    public async Task Readmit_clears_a_safety_violation_only_when_confirmed(StorageProvider journal)
+    internal async Task Readmit_clears_a_safety_violation_only_when_confirmed(StorageProvider journal)
     {
         var settings = Settings with { Provider = journal };
         var file = _directory["node.conf"];

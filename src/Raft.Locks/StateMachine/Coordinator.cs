@@ -11,7 +11,7 @@ namespace Raft.Locks;
 /// in FIFO order.
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter,
+internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter,
     IContractSource
 {
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.

@@ -9,7 +9,7 @@ public sealed class RaftSettingsTests
 {
     private static readonly RaftSettings Valid = new() { Group = "test", ServerId = Server1 };
 
-    public static TheoryData<string, string, RaftSettings> Invalid => new()
+    public static TheoryData<string, string, object> Invalid => new()
     {
         { "raft.group", "a/b", Valid with { Group = "a/b" } },
         { "raft.group", "", Valid with { Group = "" } },
@@ -70,9 +70,9 @@ public sealed class RaftSettingsTests
 
     [Theory]
     [MemberData(nameof(Invalid))]
-    public void Validation_error_names_the_setting_and_its_value(string setting, string value, RaftSettings settings)
+    public void Validation_error_names_the_setting_and_its_value(string setting, string value, object settings)
     {
-        var refused = Assert.Throws<RaftConfigurationException>(settings.Validate);
+        var refused = Assert.Throws<RaftConfigurationException>(((RaftSettings)settings).Validate);
         Assert.StartsWith($"{setting} = '{value}': ", refused.Message, StringComparison.Ordinal);
     }
 

@@ -8,7 +8,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
 {
     private static readonly TimeSpan Forever = TimeSpan.FromHours(1);
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", Interval = Forever },
     };

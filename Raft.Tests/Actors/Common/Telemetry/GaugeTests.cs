@@ -37,5 +37,6 @@ public sealed class GaugeTests(ITestOutputHelper output) : GroupTest(output, Tes
             measured.Name == name && measured.Tags["server"] == server && measured.Tags.GetValueOrDefault("peer") == peer)?.Value;
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with { Group = Group };
+    private protected override RaftSettings SettingsOf(int number, int size) =>
+        base.SettingsOf(number, size) with { Group = Group };
 }

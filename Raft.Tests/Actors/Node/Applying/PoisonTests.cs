@@ -16,10 +16,11 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     private readonly ConcurrentDictionary<ServerId, bool> _immune = new();
     private Func<RaftSettings, RaftSettings> _customizeSettings = static settings => settings;
 
-    protected override RaftSettings SettingsOf(int number, int size) => _customizeSettings(base.SettingsOf(number, size) with
-    {
-        Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", TrailingEntries = 2 },
-    });
+    private protected override RaftSettings SettingsOf(int number, int size) =>
+        _customizeSettings(base.SettingsOf(number, size) with
+        {
+            Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", TrailingEntries = 2 },
+        });
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
         new TestStateMachine(applied)

@@ -200,7 +200,7 @@ public sealed class SlowServerTests(ITestOutputHelper output) : GroupTest(output
         Assert.Equal(["only on the last resort", "after"], behind.Applied.AsEnumerable());
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         LeaderPriority = _priorities.GetValueOrDefault(number, 1),
         MaxBlocked = TimeSpan.FromSeconds(8),

@@ -12,7 +12,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
 {
     private TimeSpan _heartbeatTimeout = TimeSpan.FromMilliseconds(700);
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         HeartbeatTimeout = _heartbeatTimeout,
         ElectionTimeout = _heartbeatTimeout,

@@ -11,7 +11,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
 {
     private bool _replaceLostJournals = true;
 
-    protected override RaftSettings SettingsOf(int number, int size)
+    private protected override RaftSettings SettingsOf(int number, int size)
     {
         var settings = base.SettingsOf(number, size);
         return settings with { Membership = settings.Membership with { ReplaceLostJournals = _replaceLostJournals } };

@@ -14,7 +14,7 @@ public sealed class AdmissionTests(ITestOutputHelper output) : GroupTest(output,
     private readonly Gate _gate = new();
     private readonly ConcurrentQueue<(string Extensions, long Timestamp)> _seen = new();
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Admission = new AdmissionSettings
         {

@@ -14,7 +14,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
     private readonly ConcurrentDictionary<ServerId, int> _supportedVersions = [];
     private readonly ConcurrentDictionary<ServerId, bool> _broken = [];
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", TrailingEntries = 1 },
     };

@@ -20,7 +20,7 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
     // On a busy machine, the flood's garbage collections alone pause all three servers for longer than the usual timeouts.
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         HeartbeatTimeout = LongestPause,
         ElectionTimeout = LongestPause,

@@ -8,7 +8,7 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
 {
     private bool _hasLease;
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Reads = new ReadSettings
         {

@@ -9,7 +9,7 @@ namespace Raft.Tests.Actors.Node.Observation;
 /// </summary>
 public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(output)
 {
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         MaxObservers = 2,
         Snapshots = new SnapshotSettings

@@ -10,7 +10,7 @@ public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
 {
     private const int LogByteLimit = 4000;
 
-    protected override RaftSettings SettingsOf(int number, int size)
+    private protected override RaftSettings SettingsOf(int number, int size)
     {
         var settings = base.SettingsOf(number, size);
         return settings with

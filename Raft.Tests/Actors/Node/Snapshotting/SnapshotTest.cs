@@ -6,9 +6,9 @@ namespace Raft.Tests.Actors.Node.Snapshotting;
 /// <summary>A group that stores its snapshots in small chunks.</summary>
 public abstract class SnapshotTest(ITestOutputHelper output) : GroupTest(output)
 {
-    protected SnapshotSettings SnapshotOptions { get; set; } = new() { TrailingEntries = 3, ChunkBytes = 64 };
+    private protected SnapshotSettings SnapshotOptions { get; set; } = new() { TrailingEntries = 3, ChunkBytes = 64 };
 
-    protected override RaftSettings SettingsOf(int number, int size)
+    private protected override RaftSettings SettingsOf(int number, int size)
     {
         var settings = base.SettingsOf(number, size);
         return settings with

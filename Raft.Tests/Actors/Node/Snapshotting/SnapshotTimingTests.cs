@@ -191,7 +191,7 @@ public sealed class SnapshotTimingTests(ITestOutputHelper output) : GroupTest(ou
         Assert.Equal(0, machine.OpenRestores);
     }
 
-    protected override RaftSettings SettingsOf(int number, int size)
+    private protected override RaftSettings SettingsOf(int number, int size)
     {
         var settings = base.SettingsOf(number, size);
         return settings with

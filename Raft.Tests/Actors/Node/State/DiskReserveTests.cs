@@ -174,7 +174,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     [Theory]
     [InlineData(StorageProvider.Files, false)]
     [InlineData(StorageProvider.Sqlite, true)]
-    public void Storage_reports_whether_it_uses_a_database(StorageProvider provider, bool expected)
+    internal void Storage_reports_whether_it_uses_a_database(StorageProvider provider, bool expected)
     {
         using var directory = new TemporaryDirectory();
         var settings = new RaftStorageSettings { Provider = provider, Directory = directory.Path };
@@ -252,7 +252,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
         Assert.Equal(expected, disk.Space!.ReserveBytes);
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Admission = new AdmissionSettings { DiskReserve = Reserve },
         Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}" },

@@ -61,7 +61,7 @@ public sealed class AddedFieldTests(ITestOutputHelper output) : GroupTest(output
         static bool IsLater(ServerId server) => server != Id(1);
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Snapshots = new() { Plugin = $"test-snapshots.n{number}", TrailingEntries = 0, TrailingBytes = 0 },
     };

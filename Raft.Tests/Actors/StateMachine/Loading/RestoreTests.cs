@@ -14,7 +14,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
 
     private SnapshotSettings _snapshots = new() { TrailingEntries = 3, ChunkBytes = 64 };
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Snapshots = _snapshots with { Plugin = $"test-snapshots.n{number}" },
     };

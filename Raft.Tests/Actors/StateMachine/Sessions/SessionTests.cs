@@ -6,7 +6,7 @@ namespace Raft.Tests.Actors.StateMachine.Sessions;
 /// <summary>Tests client sessions (dissertation 6.3) end to end: request, log, state machine and response.</summary>
 public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
 {
-    protected override RaftSettings SettingsOf(int number, int size) =>
+    private protected override RaftSettings SettingsOf(int number, int size) =>
         base.SettingsOf(number, size) with
         {
             Sessions = new SessionSettings { Timeout = TimeSpan.FromSeconds(60), MaxSessions = 2 },

@@ -12,7 +12,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
     private readonly TemporaryDirectory _directory = new();
     private readonly ConcurrentDictionary<ServerId, BalanceMachineBuild> _builds = [];
 
-    protected IntegritySettings Integrity { get; set; } = new()
+    private protected IntegritySettings Integrity { get; set; } = new()
     {
         CheckInterval = TimeSpan.FromSeconds(1),
         CheckDelay = TimeSpan.FromMilliseconds(200),
@@ -31,7 +31,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
         _directory.Dispose();
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", TrailingEntries = TrailingEntries },
         Integrity = Integrity,

@@ -268,7 +268,7 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
         await AwaitBalance(100);
     }
 
-    protected override RaftSettings SettingsOf(int number, int size) =>
+    private protected override RaftSettings SettingsOf(int number, int size) =>
         base.SettingsOf(number, size) with { CommitTimeout = _commitTimeout };
 
     private async Task Pay(bool awaitsCheck)

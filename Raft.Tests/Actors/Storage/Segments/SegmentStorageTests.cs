@@ -70,7 +70,7 @@ public sealed class SegmentStorageTests : IDisposable
     [InlineData(StorageProvider.Sqlite, StorageProvider.Files)]
     [InlineData(StorageProvider.Files, StorageProvider.Sqlite)]
     [InlineData(StorageProvider.Files, StorageProvider.Postgres)]
-    public async Task Opening_an_existing_journal_as_another_kind_is_rejected(
+    internal async Task Opening_an_existing_journal_as_another_kind_is_rejected(
         StorageProvider before, StorageProvider after)
     {
         await using (var first = StorageHarness.Start(Settings with { Provider = before }, "kv"))
@@ -86,7 +86,7 @@ public sealed class SegmentStorageTests : IDisposable
     [Theory]
     [InlineData(StorageProvider.Sqlite)]
     [InlineData(StorageProvider.Files)]
-    public async Task Directory_with_two_journals_is_rejected(StorageProvider wanted)
+    internal async Task Directory_with_two_journals_is_rejected(StorageProvider wanted)
     {
         foreach (var (kind, group) in new[] { (StorageProvider.Sqlite, "kv"), (StorageProvider.Files, "other") })
         {
