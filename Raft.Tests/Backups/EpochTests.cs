@@ -53,7 +53,7 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
             {
                 Start(name);
                 await using var backup = File.OpenRead(_directory["backup"]);
-                await _runtime.Backups.RestoreAsync(backup);
+                await _runtime!.Backups.RestoreAsync(backup);
             }
 
             Assert.False(await Dictionary.TryUpdateAsync("key", "stale", kept.Version));

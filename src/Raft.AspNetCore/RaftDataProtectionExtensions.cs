@@ -19,7 +19,7 @@ public static class RaftDataProtectionExtensions
     /// <param name="name">The name of the dictionary. The default is <c>data-protection</c>.</param>
     /// <param name="group">
     /// The group that stores the dictionary. This method adds it to the <c>AddRaft</c> builder. The default is
-    /// <see cref="RaftBuilder.DefaultDictionaryGroup"/>.
+    /// <c>collections</c>.
     /// </param>
     /// <returns>The same builder, for chaining.</returns>
     /// <exception cref="ArgumentException">
@@ -37,7 +37,7 @@ public static class RaftDataProtectionExtensions
     public static IDataProtectionBuilder PersistKeysToRaft(
         this IDataProtectionBuilder builder,
         string name = "data-protection",
-        string group = RaftBuilder.DefaultDictionaryGroup)
+        string group = RaftDictionaryExtensions.DefaultGroup)
     {
         ArgumentNullException.ThrowIfNull(builder);
         var services = builder.Services;

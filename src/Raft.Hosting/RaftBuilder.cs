@@ -1,13 +1,10 @@
 using System.Reflection;
 using Akka.Configuration;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Collections.Client;
-using Raft.Hosting.Dictionaries;
 using Raft.Locks;
 using Raft.Settings;
 
@@ -25,15 +22,8 @@ namespace Raft.Hosting;
 /// </code></example>
 public sealed class RaftBuilder
 {
-    /// <summary>The name of the default group for dictionaries.</summary>
-    public const string DefaultDictionaryGroup = "collections";
-
-    /// <summary>The name of the default group for locks.</summary>
-    public const string DefaultLockGroup = "locks";
-
     private readonly OrderedDictionary<string, GroupDefinition> _groups = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, string> _dictionaryGroups = new(StringComparer.Ordinal);
-    private (string Group, CoordinationSettings? Settings)? _locks;
 
     internal RaftBuilder(IServiceCollection? services) => Services = services;
 
@@ -76,7 +66,7 @@ public sealed class RaftBuilder
 
     internal Func<RaftClientSettings, RaftClientSettings> ClientSettings { get; private set; } = static settings => settings;
 
-    internal (string Group, CoordinationSettings? Settings)? Locks => _locks;
+    internal (string Group, CoordinationSettings? Settings)? Locks { get; set; }
 
     /// <summary>
     /// Adds a group that replicates your state machine. Inject <see cref="IRaftGroup"/> or <see cref="RaftClient"/> with the
@@ -147,84 +137,6 @@ public sealed class RaftBuilder
     /// <summary>Adds a client of a group, with all public commands and queries of an assembly.</summary>
     /// <inheritdoc cref="AddClient(string, Type[])"/>
     public RaftBuilder AddClient(string name, Assembly contracts) => AddClient(name, Contracts.In(contracts));
-
-    /// <summary>
-    /// Adds a replicated dictionary that all processes share (docs/guide/collections.md). Inject
-    /// <see cref="IReplicatedDictionary{TKey, TValue}"/>. If several dictionaries have the same key and value types, use the
-    /// name as the service key.
-    /// </summary>
-    /// <param name="name">The dictionary's name. It must not be empty or contain <c>/</c>.</param>
-    /// <param name="group">
-    /// The group that stores the dictionary. This method adds the group, and several dictionaries may share it.
-    /// </param>
-    /// <exception cref="ArgumentException">A name is invalid or already in use.</exception>
-    /// <exception cref="NotSupportedException">The key or value type is not supported.</exception>
-    public RaftBuilder AddDictionary<TKey, TValue>(string name, string group = DefaultDictionaryGroup)
-        where TKey : notnull
-        where TValue : notnull
-    {
-        AddKeyedDictionary<TKey, TValue>(name, group);
-        Services?.AddUnkeyedDictionary<TKey, TValue>(name);
-        return this;
-    }
-
-    /// <summary>
-    /// Adds a replicated dictionary of strings as a source of the host's configuration, with keys such as
-    /// <c>Shop:Discount</c>. <c>IOptionsMonitor</c> reports each change in every process. To write a setting, inject
-    /// <c>IReplicatedDictionary&lt;string, string&gt;</c> with the name as the service key (docs/guide/collections.md).
-    /// </summary>
-    /// <param name="configuration">The host's configuration. Sources that you add later take precedence.</param>
-    /// <param name="name">The dictionary's name.</param>
-    /// <param name="optional">
-    /// If <see langword="false"/> (the default), hosted services start only after the dictionary has been read. If
-    /// <see langword="true"/>, the host starts immediately with the values of its other sources.
-    /// </param>
-    /// <param name="group">The group that stores the dictionary.</param>
-    /// <exception cref="ArgumentException">A name is invalid or already in use.</exception>
-    /// <exception cref="InvalidOperationException">The builder was not created by <c>AddRaft</c>.</exception>
-    public RaftBuilder AddSharedSettings(
-        IConfigurationBuilder configuration,
-        string name = "settings",
-        bool optional = false,
-        string group = DefaultDictionaryGroup)
-    {
-        ArgumentNullException.ThrowIfNull(configuration);
-        var services = RequireServices(nameof(AddSharedSettings));
-        AddKeyedDictionary<string, string>(name, group);
-        var source = new ReplicatedConfigurationProvider();
-        configuration.Add(source);
-        services.AddDictionaryFollower(name, group, delaysStart: !optional, (provider, copy, _) =>
-        {
-            source.Replace(copy, provider.GetRequiredService<ILogger<ReplicatedConfigurationProvider>>());
-            return Task.CompletedTask;
-        });
-        return this;
-    }
-
-    /// <summary>
-    /// Adds distributed locks, leader elections, semaphores and counters (docs/guide/locks.md). Inject
-    /// <see cref="CoordinationClient"/> to use them. After the host has stopped its services and its actor system, the client
-    /// releases any locks that the process still holds.
-    /// </summary>
-    /// <param name="group">The group that stores the locks. This method adds the group.</param>
-    /// <param name="settings">
-    /// The time to live and the timeouts of this process's locks; <see langword="null"/> for the defaults.
-    /// </param>
-    /// <exception cref="ArgumentException">The group's name is invalid or already in use.</exception>
-    /// <exception cref="InvalidOperationException">This method was already called on this builder.</exception>
-    public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null)
-    {
-        if (_locks is { } existing)
-        {
-            throw new InvalidOperationException(
-                $"Locks were already added, in group '{existing.Group}'; call AddLocks only once.");
-        }
-
-        Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, static _ => new Coordinator(), isWatched: false), []);
-        _locks = (group, settings?.Validate());
-        Services?.AddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Locks);
-        return this;
-    }
 
     /// <summary>
     /// Adds settings in HOCON: the <c>raft</c> section (see reference.conf), and the <c>akka</c> section for the servers'
@@ -341,7 +253,7 @@ public sealed class RaftBuilder
         }
 
         var wanted = GroupDefinition
-            .BuiltIn(nameof(AddDictionary), group, static feed => new KeyValueStateMachine(feed!), isWatched: true)
+            .BuiltIn("AddDictionary", group, static feed => new KeyValueStateMachine(feed!), isWatched: true)
             .AsKeyValueStore();
         if (!_groups.TryGetValue(group, out var existing) || existing.AddedBy != wanted.AddedBy || existing.Name != group)
         {

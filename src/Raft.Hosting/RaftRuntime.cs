@@ -7,7 +7,6 @@ using Microsoft.Extensions.Logging;
 using Raft.Actors.Startup;
 using Raft.Backups;
 using Raft.Backups.Stores;
-using Raft.Collections;
 using Raft.Hosting.Health;
 using Raft.Locks;
 
@@ -61,7 +60,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         }
 
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
-        Backups = new BackupClient(Builder.Groups.Select(BackupOf), settings.BackupCodec);
+        BackupClient = new BackupClient(Builder.Groups.Select(BackupOf), settings.BackupCodec);
         _archive = new ProcessArchive(this);
         var health = ProcessHealth.Of(system);
         health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);
@@ -100,18 +99,11 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// </summary>
     public bool IsRescue => Settings.IsRescue;
 
-    /// <summary>
-    /// This process's client for the distributed locks that <c>AddLocks</c> added. It stops with the
-    /// runtime.
-    /// </summary>
-    /// <exception cref="InvalidOperationException"><c>AddLocks</c> was not called on the builder.</exception>
-    public CoordinationClient Locks => _locks.Value;
+    internal CoordinationClient LockClient => _locks.Value;
 
-    /// <summary>Backs up and restores all groups of the builder.</summary>
-    public BackupClient Backups { get; }
+    internal BackupClient BackupClient { get; }
 
-    /// <summary>Restores any moment from the log archive. Its methods throw unless <c>raft.backup.url</c> is set.</summary>
-    public ArchiveClient Archive => _archive.Client;
+    internal ArchiveClient ArchiveClient => _archive.Client;
 
     /// <summary>The store at <c>raft.backup.url</c>, which compresses and encrypts; null if no URL is set.</summary>
     internal IObjectStore? BackupStore { get; }
@@ -164,13 +156,6 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     public RaftClient GetClient(string group) => _clients
         .GetOrAdd(Require(group).Name, name => new Lazy<RaftClient>(() => RaftClient.Start(ActorSystem, ClientSettingsOf(name))))
         .Value;
-
-    /// <summary>Returns a dictionary that was added with <c>AddDictionary</c>.</summary>
-    /// <param name="name">The dictionary's name.</param>
-    /// <exception cref="InvalidOperationException">The builder has no such dictionary.</exception>
-    public IReplicatedDictionary<TKey, TValue> GetDictionary<TKey, TValue>(string name)
-        where TKey : notnull
-        where TValue : notnull => new ReplicatedDictionary<TKey, TValue>(ClientOfDictionary(name), name);
 
     /// <summary>
     /// Returns the actor of this process's server in a group, as <c>StartRaft</c> does. Use it for requests

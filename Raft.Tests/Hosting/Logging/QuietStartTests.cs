@@ -95,7 +95,7 @@ public sealed class QuietStartTests : IDisposable
         var isDisposing = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         builder.Services.AddSingleton<ILoggerFactory>(new Recorder(_entries)).AddSingleton<DisposalHook>()
             .AddRaft(static raft => raft.AddDictionary<string, string>("keys"))
-            .AddDictionaryFollower("keys", RaftBuilder.DefaultDictionaryGroup, delaysStart: false, async (provider, _, _) =>
+            .AddDictionaryFollower("keys", RaftDictionaryExtensions.DefaultGroup, delaysStart: false, async (provider, _, _) =>
             {
                 await isDisposing.Task;
                 provider.GetRequiredService<RaftRuntime>();

@@ -23,7 +23,7 @@ internal static class ClusterMember
     {
         var config = ConfigurationFactory.ParseString(await File.ReadAllTextAsync(file));
         await using var server = RaftRuntime.Start(raft => raft.AddHocon(config).AddLocks());
-        _ = PrintLeaderChangesAsync(server.GetClient(RaftBuilder.DefaultLockGroup));
+        _ = PrintLeaderChangesAsync(server.GetClient(RaftLockExtensions.DefaultGroup));
         for (var incarnation = 1; ; incarnation++)
         {
             Console.WriteLine($"incarnation {incarnation}");
