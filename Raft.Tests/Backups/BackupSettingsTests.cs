@@ -13,7 +13,7 @@ public sealed class BackupSettingsTests : IDisposable
     private readonly TemporaryDirectory _directory = new();
 
     [Theory]
-    [InlineData("directory = backups", "raft.backup.directory has been replaced by raft.backup.url")]
+    [InlineData("directory = backups", "raft.backup.directory is not a known setting")]
     [InlineData("archive-log = off", "raft.backup.archive-log")]
     [InlineData("encryption-key { first = abc }", "raft.backup.encryption-key")]
     [InlineData("encryption-key = [abc]", "raft.backup.encryption-key")]

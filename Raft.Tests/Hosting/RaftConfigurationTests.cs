@@ -100,7 +100,6 @@ public sealed class RaftConfigurationTests
     [InlineData("Backup:Url=s3://key:secret@bucket", "Raft:Backup:Url = 's3:…': must not contain credentials")]
     [InlineData("Backup:EncryptionKey=secret", "Raft:Backup:EncryptionKey: key 1 is not 32 bytes")]
     [InlineData("Backup:EncryptionKeyFile=secret", "Raft:Backup:EncryptionKeyFile must be the path of a file")]
-    [InlineData("Backup:Directory=/backups", "Raft:Backup:Directory has been replaced by Raft:Backup:Url")]
     [InlineData("Backup:Url=me@nas:/backups", "Raft:Backup:Url = 'me@nas:…': is not a path")]
     [InlineData("Backup:Url=~/backups", "Raft:Backup:Url = '~…': is not a path")]
     [InlineData("Storage:Directory=file:///data", "Raft:Storage:Directory = 'file:…': is not a path")]

@@ -11,12 +11,9 @@ namespace Raft.Settings;
 internal sealed record UnknownKey(string Key, string Nearest)
 {
     /// <inheritdoc />
-    public override string ToString() => ConfigurationKeys.FindReplacement(Key) switch
-    {
-        { } replacement => $"{Key} has been replaced by {replacement}; rename it",
-        _ when Key == Nearest => $"{Key} is a section, so its value would be ignored; write {Key} {{ … }}",
-        _ => $"{Key} is not a known setting; the closest match is {Nearest}",
-    };
+    public override string ToString() => Key == Nearest
+        ? $"{Key} is a section, so its value would be ignored; write {Key} {{ … }}"
+        : $"{Key} is not a known setting; the closest match is {Nearest}";
 }
 
 /// <summary>
@@ -87,9 +84,6 @@ internal static class ConfigurationKeys
                 ? FindUnknownInServers(servers, $"{path}.servers")
                 : []);
     }
-
-    /// <summary>Returns the setting that has replaced a former one; null for any other key.</summary>
-    public static string? FindReplacement(string key) => key == "raft.backup.directory" ? "raft.backup.url" : null;
 
     /// <summary>Returns whether all groups of an actor system share a key, given without the <c>raft.</c> prefix.</summary>
     public static bool IsShared(string key) => SharedKeys.Contains(key.Split('.')[0]);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Raft.Hosting;
@@ -9,7 +10,7 @@ namespace Raft.Tests.Hosting.Logging;
 public sealed class LogEventTests
 {
     private const string Catalog = "src/Raft.Hosting/Logging/events.txt";
-    private const int FirstId = 1000;
+    private const string NextId = "# Next id: ";
 
     private static readonly string[] Methods = ["Debug", "Info", "Warning", "Error", "Log"];
 
@@ -17,18 +18,23 @@ public sealed class LogEventTests
     public void Every_log_message_has_a_listed_id_and_no_id_is_lost()
     {
         var path = Path.Combine(RepositoryFiles.Root, Catalog);
+        var lines = File.ReadAllLines(path);
+        var nextIdLine = Array.FindIndex(lines, static line => line.StartsWith(NextId, StringComparison.Ordinal));
+        var nextId = int.Parse(lines[nextIdLine][NextId.Length..], CultureInfo.InvariantCulture);
         var listed = LogEvents.Parse(File.ReadAllText(path)).ToList();
         var logged = RepositoryFiles.Code.Where(IsLibrary).Order(StringComparer.Ordinal).SelectMany(TemplatesIn).ToList();
 
         var added = logged.Except(listed.Select(static one => one.Template)).ToList();
-        var lost = listed.FindAll(one => one.Template != LogEvents.Retired && !logged.Contains(one.Template));
+        var lost = listed.FindAll(one => !logged.Contains(one.Template));
 
         var news = string.Join('\n', added);
-        Assert.Equal(Enumerable.Range(FirstId, listed.Count), listed.Select(static one => one.Id));
-        Assert.True(lost.Count == 0, $"In {Catalog}, reword or retire:\n{string.Join('\n', lost)}\nNew in the code:\n{news}");
+        var ids = listed.Select(static one => one.Id).Append(nextId).ToList();
+        Assert.Equal(ids.Distinct().Order(), ids);
+        Assert.True(lost.Count == 0, $"In {Catalog}, reword or delete:\n{string.Join('\n', lost)}\nNew in the code:\n{news}");
         if (Environment.GetEnvironmentVariable("RAFT_APPROVE_API") == "1")
         {
-            File.AppendAllLines(path, added.Select((template, offset) => $"{FirstId + listed.Count + offset} {template}"));
+            lines[nextIdLine] = $"{NextId}{nextId + added.Count}";
+            File.WriteAllLines(path, lines.Concat(added.Select((template, offset) => $"{nextId + offset} {template}")));
             return;
         }
 

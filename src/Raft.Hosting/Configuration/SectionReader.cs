@@ -123,12 +123,6 @@ internal sealed partial class SectionReader(
         var lines = new List<string>();
         foreach (var child in Children(section))
         {
-            if (ConfigurationKeys.FindReplacement($"raft.{prefix}{child.Key.ToLowerInvariant()}") is { } replacement)
-            {
-                throw new RaftConfigurationException(
-                    $"{child.Path} has been replaced by {ToSectionPaths(replacement)}; rename it");
-            }
-
             var key = schema.Items.Keys.FirstOrDefault(candidate => HasKey(child, Pascal(candidate)))
                 ?? throw UnknownKey(child, schema.Items.Keys.Select(Pascal));
             var path = prefix + key;

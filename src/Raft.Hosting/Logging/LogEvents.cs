@@ -7,8 +7,6 @@ namespace Raft.Hosting;
 /// <summary>Assigns event ids, which Akka.NET's log events lack. events.txt lists those of the library's messages.</summary>
 internal static class LogEvents
 {
-    public const string Retired = "retired";
-
     // Keeps the derived ids apart from the listed ones.
     private const int DerivedBit = 1 << 30;
 
@@ -36,7 +34,6 @@ internal static class LogEvents
     {
         using var file = new StreamReader(typeof(LogEvents).Assembly.GetManifestResourceStream("Raft.Hosting.events.txt")!);
         return Parse(file.ReadToEnd())
-            .Where(static listed => listed.Template != Retired)
             .ToDictionary(static listed => listed.Template, static listed => listed.Id, StringComparer.Ordinal);
     }
 }

@@ -104,14 +104,9 @@ internal sealed class SkipRequests(
     private string? GetFollowerRejection(Replication.FollowerActors follower, SkipEntry request)
     {
         var id = follower.Server.Id;
-        if (follower.Capabilities is not { } capabilities || follower.State is not { } report)
+        if (follower.Capabilities is null || follower.State is not { } report)
         {
             return $"server {id} has not announced its capabilities: is it down?";
-        }
-
-        if (capabilities.HighestEntryKind < (byte)EntryKind.SkipEntry)
-        {
-            return $"server {id} (version {capabilities.Software}) does not support skip entries: upgrade it first";
         }
 
         if (report.LastApplied >= request.Index)

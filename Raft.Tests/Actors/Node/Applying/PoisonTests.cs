@@ -232,20 +232,12 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await AwaitAllApplied("a", "b");
     }
 
-    [Theory]
-    [InlineData(0, "server {0} has not announced its capabilities")]
-    [InlineData(9, "server {0} (version 0.9.9) does not support skip entries")]
-    public async Task Skip_is_rejected_while_a_server_of_an_older_version_is_in_the_group(byte highestEntryKind, string expected)
+    [Fact]
+    public async Task Skip_is_rejected_while_a_server_has_not_announced_its_capabilities()
     {
         // Rewrite the heartbeat responses from the start, so that no leader ever learns the servers' real capabilities.
-        var older = highestEntryKind == 0 ? null : new Capabilities("0.9.9", highestEntryKind, []);
         Network.Rewrites = message => message is HeartbeatResponse response
-            ? response with
-            {
-                CapabilitiesDigest = older?.Digest ?? 0,
-                Capabilities = older,
-                State = older is null ? null : response.State,
-            }
+            ? response with { CapabilitiesDigest = 0, Capabilities = null, State = null }
             : message;
         StartGroup(3);
         var poison = await PoisonAsync();
@@ -253,7 +245,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         {
             var reason = await SkipRejectionReason(await LeaderWithFailedStateMachine(poison.Index), poison);
             Assert.Contains(Servers, server => reason.Contains(
-                string.Format(CultureInfo.InvariantCulture, expected, server.Id), StringComparison.Ordinal));
+                $"server {server.Id} has not announced its capabilities", StringComparison.Ordinal));
         });
 
         Network.Rewrites = static message => message;

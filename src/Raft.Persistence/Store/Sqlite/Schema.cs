@@ -9,7 +9,7 @@ internal static class Schema
     public const string FileName = "entities.db";
     public const int PageBytes = PageTrailer.PageBytes;
 
-    /// <summary>The format version. Development versions wrote formats 1 to 4.</summary>
+    /// <summary>The format version.</summary>
     public static int Format => StoredFormats.EntityDatabase.Written;
 
     /// <summary>Pragmas with which a checkpoint fsyncs the database and the WAL, and a commit fsyncs neither.</summary>
