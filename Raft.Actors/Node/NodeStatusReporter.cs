@@ -19,6 +19,7 @@ internal sealed class NodeStatusReporter(
     public RaftStatus Status(LeaderRole? leader)
     {
         var (unreachable, unconfirmed) = links.FindSilent();
+        var level = state.Configuration.Level;
         return new RaftStatus(
             state.Settings.Group,
             state.Self,
@@ -67,6 +68,11 @@ internal sealed class NodeStatusReporter(
             Build = state.Identity.Build,
             Integrity = health.Integrity.Status,
             Archive = state.Metrics.DescribeArchive?.Invoke(),
+            Upgrade = new(level, state.SupportedLevel, CanRollBack: level <= GroupLevel.OfPreviousRelease)
+            {
+                Waiting = GroupLevel.FeaturesAbove(level),
+                Obstacle = leader?.Levels.Obstacle,
+            },
         };
     }
 
@@ -75,6 +81,7 @@ internal sealed class NodeStatusReporter(
         new(state.Configurations.LatestIndex, state.Configuration, state.Configurations.IsLatestCommitted)
         {
             Members = [.. MemberStatuses(leader)],
+            Level = state.Configuration.Level,
         };
 
     /// <summary>Lists the status of this server and, on a leader, of each follower.</summary>

@@ -140,6 +140,9 @@ internal sealed record RaftEnvironment(
     /// </summary>
     internal string Software { get; init; } = Protocol.Capabilities.LocalVersion;
 
+    /// <summary>The highest level that the node supports. A simulation lowers it to stand for an earlier release.</summary>
+    internal int SupportedLevel { get; init; } = GroupLevel.Newest;
+
     /// <summary>
     /// A callback that receives each node when it is created. The simulation uses it for read-only inspection.
     /// </summary>

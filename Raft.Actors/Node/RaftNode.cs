@@ -101,6 +101,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         {
             WallClock = () => clock.Now,
             SkippedTime = environment.SkippedTime,
+            SupportedLevel = environment.SupportedLevel,
         };
         var output = _output = new ActorOutput(this, Context);
         _termination = new NodeTermination(output);
@@ -192,6 +193,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             _environment.ApplyClock)
         {
             RunHandlers = _environment.RunHandlers,
+            SupportedLevel = _environment.SupportedLevel,
             MaxEntryBytes = FrameSizeCheck.GetMaxFrameSize(Context.System) - FrameSizeCheck.Overhead,
         };
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(replica));

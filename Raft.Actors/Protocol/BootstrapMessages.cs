@@ -30,6 +30,9 @@ internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal)
 {
     /// <summary>Whether the voter archives the group's log, so that the store may have a predecessor of the group.</summary>
     [Key(1)] public bool IsLogArchived { get; init; }
+
+    /// <summary>The highest <see cref="GroupLevel"/> that the voter supports.</summary>
+    [Key(2)] public int SupportedLevel { get; init; } = GroupLevel.First;
 }
 
 /// <summary>

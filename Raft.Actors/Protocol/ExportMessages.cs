@@ -41,4 +41,7 @@ internal sealed record ExportChunk(long Index, int Version, ReadOnlyMemory<byte>
 
     /// <summary>The log time at which the export was opened.</summary>
     [Key(6)] public long LogTime { get; init; }
+
+    /// <summary>The group's level at the state's last entry.</summary>
+    [Key(7)] public int Level { get; init; } = GroupLevel.First;
 }

@@ -29,7 +29,7 @@ internal readonly record struct RequestRules(
         RegisterSession or KeepSessionAlive or CloseSession or EraseResults =>
             new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
         WitnessState => new(ServedBy.Log, RequestEffect.None),
-        VerifyReplicas => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
+        VerifyReplicas or FinishUpgrade => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
         SkipEntry => new(ServedBy.Log, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
 
         // The client sends a restore directly to the leader, so the snapshot is not transmitted twice. Only the last step

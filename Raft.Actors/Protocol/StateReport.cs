@@ -27,4 +27,7 @@ internal sealed record StateReport(long LastApplied, long StoppedAt)
 
     /// <summary>The follower's <c>raft.metadata</c>.</summary>
     public ServerMetadata Metadata { get; init; } = ServerMetadata.Empty;
+
+    /// <summary>The highest <see cref="GroupLevel"/> that the follower supports.</summary>
+    public int SupportedLevel { get; init; } = GroupLevel.First;
 }

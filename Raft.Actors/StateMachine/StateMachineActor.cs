@@ -158,6 +158,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             IsDurable = _state.Machine is IDurableStateMachine,
             LastStop = _marks.Current.LastStop,
             Contract = IContractSource.Of(_state.Machine),
+            LevelRule = _state.Machine as ILevelRule,
         });
 
         _preparation.DeleteAbandonedTrial();

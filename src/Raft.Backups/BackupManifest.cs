@@ -81,5 +81,18 @@ public sealed record BackupPart(int Number, long Index, int Version, long Bytes,
     /// </summary>
     public long? LastOffset { get; init; }
 
+    /// <summary>The level that a group needs to restore the part.</summary>
+    internal int Level
+    {
+        get => StoredLevel ?? GroupLevel.First;
+        init => StoredLevel = value > GroupLevel.First ? value : null;
+    }
+
+    /// <summary>The first level is omitted, so that such a manifest is exactly what 0.3.0 writes.</summary>
+    [JsonInclude]
+    [JsonPropertyName("level")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal int? StoredLevel { get; init; }
+
     internal BlockDigest Digest => new(Bytes, Checksum);
 }

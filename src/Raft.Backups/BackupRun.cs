@@ -77,6 +77,7 @@ internal sealed class BackupRun(
         {
             IsStale = export.IsStale,
             LogTime = export.LogTime,
+            Level = export.Level,
         };
         _stateMachine = export.StateMachine;
         return backup.WriteAsync(RecordKind.Part, default, cancellationToken);

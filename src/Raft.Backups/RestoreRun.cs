@@ -39,7 +39,15 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     public async Task<GroupRestore> PlanUploadAsync(BackupGroup source, RaftClient client)
     {
         var part = source.Part;
-        await RequireVersionAsync(client, part.Version).ConfigureAwait(false);
+        var target = await RequireVersionAsync(client, part.Version).ConfigureAwait(false);
+        if (target.Level < part.Level)
+        {
+            // The previous release must stay able to run that group, and may not read this state.
+            throw new BackupException(
+                $"the backup is from a group at level {part.Level}, but '{client.Settings.Group}' is at level {target.Level}. "
+                + "Upgrade RaftAkka on all of its servers, and run 'raftctl upgrade finish'");
+        }
+
         var upload = new GroupRestore(client, part.Digest, Checks, options.RetryTimeout, token)
         {
             LogTime = part.LogTime,
@@ -83,13 +91,19 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     }
 
     /// <summary>Requires that all members of a group support a state machine version. The others would halt.</summary>
-    private async Task RequireVersionAsync(RaftClient client, int version)
+    private async Task<ConfigurationInfo> RequireVersionAsync(RaftClient client, int version)
     {
         await RequestAsync<LeaderVerified>(client, new VerifyLeader()).ConfigureAwait(false);
         var startedAt = time.GetTimestamp();
-        while (await RequestAsync<ConfigurationInfo>(client, new GetConfiguration()).ConfigureAwait(false)
-            is { Configuration.StateMachineVersion: var current } && current < version)
+        while (true)
         {
+            var target = await RequestAsync<ConfigurationInfo>(client, new GetConfiguration()).ConfigureAwait(false);
+            var current = target.Configuration.StateMachineVersion;
+            if (current >= version)
+            {
+                return target;
+            }
+
             if (time.GetElapsedTime(startedAt) >= VersionTimeout)
             {
                 throw new BackupException(

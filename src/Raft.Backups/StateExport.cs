@@ -39,6 +39,9 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
     /// <inheritdoc cref="ExportChunk.Version" />
     public int Version => first.Version;
 
+    /// <inheritdoc cref="ExportChunk.Level" />
+    public int Level => first.Level;
+
     public long LogTime => first.LogTime;
 
     /// <summary>Whether a majority confirms the exported state, and otherwise the reason. It never fails.</summary>

@@ -33,6 +33,7 @@ internal sealed class CommandSet
             StatusCommand.Create(_options),
             MemberCommands.Create(_options),
             ReplicaCommands.Create(_options),
+            UpgradeCommands.Create(_options),
             BackupCommands.Create(_options),
             new ArchiveCommands(_options).Create(),
             new TableCommands(_options).Create(),

@@ -96,7 +96,10 @@ internal static class StatusCommand
         var advice = cluster["advice"]?.AsArray() ?? [];
         var archives = groups.Where(static group => group["archive"] is not null)
             .Select(static group => new Text($"log archive of {group["name"]}: {group["archive"]!["summary"]}"));
-        return new Rows([table, .. archives, .. advice.Select(static text => new Text($"advice: {text}"))]);
+        var levels = groups.Where(static group => group["upgrade"] is not null)
+            .GroupBy(static group => $"{group["upgrade"]!["summary"]}", static group => group["name"])
+            .Select(static alike => new Text($"{string.Join(", ", alike)}: {alike.Key}"));
+        return new Rows([table, .. levels, .. archives, .. advice.Select(static text => new Text($"advice: {text}"))]);
     }
 
     private static Table GroupTable(List<JsonNode> groups)

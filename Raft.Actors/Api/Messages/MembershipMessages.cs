@@ -73,6 +73,9 @@ public sealed record ConfigurationInfo(long Index, Configuration Configuration, 
 {
     /// <summary>The status of the responding node and, if it is the leader, of the other members.</summary>
     [Key(3)] public ImmutableArray<MemberStatus> Members { get; init; } = [];
+
+    /// <summary>The configuration's level, which <see cref="Configuration"/> loses on the way to a client.</summary>
+    [Key(4)] internal int Level { get; init; } = GroupLevel.First;
 }
 
 /// <summary>The capabilities and status that a member has announced to the leader.</summary>

@@ -240,6 +240,9 @@ public sealed record RaftStatus : IRaftReply
     /// On a leader, why it has been refusing commands that it could not serve in time; null if it has refused none for 5 seconds.
     /// </summary>
     [Key(44)] public string? Shedding { get; init; }
+
+    /// <summary>The group's level of the library, whether it can be rolled back, and what waits for a higher level.</summary>
+    [Key(45)] public UpgradeStatus Upgrade { get; init; } = new(GroupLevel.First, GroupLevel.First, CanRollBack: false);
 }
 
 /// <summary>

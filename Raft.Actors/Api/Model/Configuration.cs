@@ -78,6 +78,12 @@ public sealed class Configuration : IEquatable<Configuration>
     /// </summary>
     internal bool IsAwaitingRestore { get; init; }
 
+    /// <summary>
+    /// The <see cref="GroupLevel"/> from this configuration on. It never decreases. Clients get it in
+    /// <see cref="RaftStatus.Upgrade"/> and not here, so equality ignores it.
+    /// </summary>
+    internal int Level { get; init; } = GroupLevel.First;
+
     /// <summary>Returns whether a server is a member of this configuration, as a voter or a nonvoter.</summary>
     /// <param name="id">The server's id.</param>
     public bool Contains(ServerId id) => Find(id) is not null;
@@ -160,8 +166,16 @@ public sealed class Configuration : IEquatable<Configuration>
         + (StateMachineVersion == 0 ? string.Empty : $", version {StateMachineVersion}");
 
     /// <summary>Returns a copy of this configuration in which the group is no longer <see cref="IsAwaitingRestore"/>.</summary>
-    internal Configuration Opened() => new(Servers, Identity, StateMachineVersion) { Recoveries = Recoveries };
+    internal Configuration Opened() => new(Servers, Identity, StateMachineVersion) { Recoveries = Recoveries, Level = Level };
+
+    internal Configuration AtLevel(int level) =>
+        new(Servers, Identity, StateMachineVersion)
+        {
+            Recoveries = Recoveries,
+            IsAwaitingRestore = IsAwaitingRestore,
+            Level = level,
+        };
 
     private Configuration Copy(ImmutableArray<Server> servers, int version) =>
-        new(servers, Identity, version) { Recoveries = Recoveries, IsAwaitingRestore = IsAwaitingRestore };
+        new(servers, Identity, version) { Recoveries = Recoveries, IsAwaitingRestore = IsAwaitingRestore, Level = Level };
 }

@@ -50,6 +50,9 @@ public readonly record struct Command(
     public long Revision => Index + RevisionOffset;
 
     internal long RevisionOffset { get; init; }
+
+    /// <summary>The group's level at this entry, on which a built-in state machine bases any change of meaning.</summary>
+    internal int Level { get; init; }
 }
 
 /// <summary>

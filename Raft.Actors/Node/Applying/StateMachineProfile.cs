@@ -16,6 +16,9 @@ internal sealed record StateMachineProfile(PayloadCodec Codec)
     /// <summary>Refuses the commands that it has no handler for; null if it takes any.</summary>
     public ITypedSource? CommandFilter { get; init; }
 
+    /// <summary>Decides which commands need a higher level; null if there are none.</summary>
+    public ILevelRule? LevelRule { get; init; }
+
     /// <summary>Selects the commands that may use the disk reserve; null if it has no such rule.</summary>
     public IDiskReserveRule? DiskReserveRule { get; init; }
 

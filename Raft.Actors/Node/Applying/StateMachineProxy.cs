@@ -153,6 +153,7 @@ internal sealed class StateMachineProxy(
             Contract = created.Contract,
             OperatorRule = created.OperatorRule,
             CommandFilter = created.CommandFilter,
+            LevelRule = created.LevelRule,
             HasTransactions = created.HasTransactions,
             Layer = created.HasTransactions ? layer : null,
             ReplaysCommands = created.ReplaysCommands && settings.AreChecksEnabled && settings.Snapshots.RestoreOnStart,

@@ -3,9 +3,9 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Applying;
 
 /// <summary>
-/// Holds this server's capabilities and checks them against the group's command version, which is in the configuration
-/// (docs/internals/architecture.md, Command versions). A server whose state machine does not support that version keeps its
-/// log and its vote, but neither applies such commands nor serves clients.
+/// Holds this server's capabilities and checks them against the group's command version and level, which are in the
+/// configuration (docs/internals/architecture.md, Command versions). A server that does not support both keeps its log and its
+/// vote, but neither applies such commands nor serves clients.
 /// </summary>
 internal sealed class VersionSupport(NodeState state, Capabilities capabilities)
 {
@@ -15,13 +15,15 @@ internal sealed class VersionSupport(NodeState state, Capabilities capabilities)
     /// </summary>
     public Capabilities Capabilities { get; private set; } = capabilities;
 
-    /// <summary>Whether the group's command version is higher than the state machine supports.</summary>
-    public bool IsUnsupported => GroupVersion > Capabilities.StateMachineVersion;
+    /// <summary>Whether the group's command version or level is higher than this server supports.</summary>
+    public bool IsUnsupported => !Supports(state.Configuration);
 
     /// <summary>A description of the version mismatch, for clients and operators.</summary>
-    public string UnsupportedReason =>
-        $"the group's command version is {GroupVersion}, but this server's state machine supports version "
-        + $"{Capabilities.StateMachineVersion}; run software that supports version {GroupVersion}";
+    public string UnsupportedReason => state.Configuration.Level > state.SupportedLevel
+        ? $"this server {GroupLevel.DescribeLack(Capabilities.Software, state.SupportedLevel, state.Configuration.Level)}, "
+            + "which is the group's; upgrade it"
+        : $"the group's command version is {GroupVersion}, but this server's state machine supports version "
+            + $"{Capabilities.StateMachineVersion}; run software that supports version {GroupVersion}";
 
     private int GroupVersion => state.Configuration.StateMachineVersion;
 
@@ -31,13 +33,12 @@ internal sealed class VersionSupport(NodeState state, Capabilities capabilities)
     /// </summary>
     /// <param name="index">The index of the last committed entry.</param>
     public long ApplyLimit(long index) =>
-        IsUnsupported && state.Configurations.FirstAbove(Capabilities.StateMachineVersion) is { } first
+        IsUnsupported && state.Configurations.FindFirstUnsupported(Supports) is { } first
             ? Math.Min(index, first - 1)
             : index;
 
-    /// <summary>Returns whether the state machine supports a snapshot's version.</summary>
-    public bool Supports(StoredSnapshot snapshot) =>
-        snapshot.Content.Configuration.StateMachineVersion <= Capabilities.StateMachineVersion;
+    /// <summary>Returns whether this server supports a snapshot's version and level.</summary>
+    public bool Supports(StoredSnapshot snapshot) => Supports(snapshot.Content.Configuration);
 
     /// <summary>Records the version that the state machine has reported.</summary>
     public void SetSupportedVersion(int version)
@@ -47,4 +48,7 @@ internal sealed class VersionSupport(NodeState state, Capabilities capabilities)
             Capabilities = Capabilities.With(version);
         }
     }
+
+    private bool Supports(Configuration configuration) =>
+        configuration.StateMachineVersion <= Capabilities.StateMachineVersion && configuration.Level <= state.SupportedLevel;
 }

@@ -69,6 +69,7 @@ internal sealed class HeartbeatHandler(
                 WallClock = state.WallClock().ToUnixTimeMilliseconds(),
                 Pace = health.StateMachine.Pace,
                 Metadata = state.Settings.Metadata,
+                SupportedLevel = state.SupportedLevel,
             },
             ReportRevision = report?.Revision,
             Report = report?.Revision == heartbeat.KnownReport ? null : report,

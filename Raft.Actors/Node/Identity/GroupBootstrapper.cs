@@ -27,6 +27,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
     private TimeSpan _listensUntil;
     private string? _refusal;
     private bool _isArchivedByPeer;
+    private int _commonLevel = state.SupportedLevel;
     private bool _isComplete;
     private bool _shouldCampaign;
 
@@ -294,7 +295,11 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
 
         CastVote(coordinator);
         var sender = output.Sender;
-        var vote = new BootstrapVoteResponse(header, Refusal: null) { IsLogArchived = state.Settings.IsLogArchived };
+        var vote = new BootstrapVoteResponse(header, Refusal: null)
+        {
+            IsLogArchived = state.Settings.IsLogArchived,
+            SupportedLevel = state.SupportedLevel,
+        };
         state.Journal.WhenDurable(() => output.Tell(sender, vote), key: (nameof(RequestBootstrapVote), sender));
     }
 
@@ -317,6 +322,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
 
         _votes[server] = response.Header.Journal;
         _isArchivedByPeer |= response.IsLogArchived;
+        _commonLevel = Math.Clamp(response.SupportedLevel, GroupLevel.First, _commonLevel);
         BootstrapIfAllVoted();
     }
 
@@ -352,7 +358,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
 
         // One voter with an archive suffices, or a coordinator that lacks the store's URL would let the group serve empty.
         var isArchived = state.Settings.IsLogArchived || _isArchivedByPeer;
-        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = isArchived };
+        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = isArchived, Level = _commonLevel };
     }
 
     /// <summary>Writes the first entry on the coordinator and, once it is durable, sends it to the other voters.</summary>

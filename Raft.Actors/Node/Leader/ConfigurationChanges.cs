@@ -179,7 +179,7 @@ internal sealed class ConfigurationChanges(
         else if (catchUp.HasTimedOut(now))
         {
             var timeout = $"{catchUp.Timeout.TotalSeconds:0.###} s";
-            var problem = change.DelayReason is { } reason
+            var problem = (followers.FindIncompatibility(server) ?? change.DelayReason) is { } reason
                 ? $"server {server} did not become eligible to vote within {timeout}: {reason}"
                 : $"server {server} did not catch up within {timeout}; is it running, and can it reach the leader?";
             Complete(new DeadlineExceeded(

@@ -62,6 +62,7 @@ internal sealed partial class LeaderRole
         Admission = new AdmissionController(state, output, machine, _leadership, proposals, validator, _evaluation, snapshots);
         Changes = new ConfigurationChanges(
             state, output, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
+        Levels = new LevelChanges(state, output, machine, Followers, _versionGate, Changes);
         _suffrage = new SuffrageReconciler(state, output, Followers, Changes);
         Monitor = new FollowerMonitor(state, output, machine, health.Release, _leadership, Followers, observations);
         Clocks = new ClockComparison(state, output, _leadership, Followers, machine.Shared.GroupClock);
@@ -101,6 +102,9 @@ internal sealed partial class LeaderRole
 
     /// <summary>The component that validates and appends membership changes.</summary>
     public ConfigurationChanges Changes { get; }
+
+    /// <summary>Raises the group's level.</summary>
+    public LevelChanges Levels { get; }
 
     /// <summary>The consistency checks between replicas.</summary>
     public ConsistencyChecks Checks { get; }

@@ -235,6 +235,9 @@ internal sealed partial class LeaderRole
     {
         switch (request)
         {
+            case Apply apply when !isTimed && Levels.RaiseFor(apply) is { } refusal:
+                Admission.Refuse(_output.Sender, refusal);
+                break;
             case Apply apply:
                 Admission.Propose(apply, isTimed);
                 break;
@@ -247,6 +250,13 @@ internal sealed partial class LeaderRole
                 break;
             case ApplyBarrier barrier:
                 Admission.Propose(barrier);
+                break;
+            case FinishUpgrade when Levels.Finish() is { } refusal:
+                _output.Reply(refusal);
+                break;
+            case FinishUpgrade:
+                // The barrier follows the level's entry, so its response proves that the level is committed.
+                Admission.Propose(new ApplyBarrier());
                 break;
             case MembershipRequest change:
                 Changes.OnRequest(change);

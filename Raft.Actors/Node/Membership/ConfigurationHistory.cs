@@ -56,12 +56,10 @@ internal sealed class ConfigurationHistory
         return at < 0 ? (0, Configuration.Empty) : _appended[at];
     }
 
-    /// <summary>
-    /// Returns the index of the first configuration with a higher state machine version, or null if there is none.
-    /// </summary>
-    public long? FirstAbove(int stateMachineVersion)
+    /// <summary>Returns the index of the first configuration that is not supported, or null if there is none.</summary>
+    public long? FindFirstUnsupported(Func<Configuration, bool> isSupported)
     {
-        var first = _appended.FindIndex(appended => appended.Configuration.StateMachineVersion > stateMachineVersion);
+        var first = _appended.FindIndex(appended => !isSupported(appended.Configuration));
         return first < 0 ? null : _appended[first].Index;
     }
 

@@ -101,11 +101,13 @@ internal sealed class StateAdoption(
         {
             Recoveries = earlier.Add(new ForcedRecovery(Recovery.Term, opened.Term, opened.Index)),
             IsAwaitingRestore = current.IsAwaitingRestore,
+            Level = current.Level,
         };
     }
 
     private Configuration WithVersionOfState(Configuration configuration) =>
-        configuration.WithStateMachineVersion(Math.Max(configuration.StateMachineVersion, machine.Opened!.Version));
+        configuration.WithStateMachineVersion(Math.Max(configuration.StateMachineVersion, machine.Opened!.Version))
+            .AtLevel(Math.Max(configuration.Level, machine.Opened.Level));
 
     private void OnAdopted(StoredSnapshot checkpoint, long lastBefore)
     {

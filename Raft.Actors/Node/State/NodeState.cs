@@ -53,6 +53,9 @@ internal sealed class NodeState
     /// <summary>Returns the idle time that a test has skipped, which <see cref="Now"/> does not include.</summary>
     public Func<TimeSpan> SkippedTime { get; init; } = static () => TimeSpan.Zero;
 
+    /// <summary>The highest <see cref="GroupLevel"/> that this server supports.</summary>
+    public int SupportedLevel { get; init; } = GroupLevel.Newest;
+
     /// <summary>This server's id.</summary>
     public ServerId Self => Settings.ServerId;
 

@@ -24,7 +24,7 @@ internal static class ConfigurationCodec
     public static EncodedPayload Encode(Configuration configuration)
     {
         var writer = new WireWriter(64 * (configuration.Servers.Length + 1));
-        writer.Byte(StoredFormats.Configuration.Written);
+        writer.Byte(StoredFormats.Configuration.WrittenAt(configuration.Level));
         Write(ref writer, configuration);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
@@ -48,7 +48,7 @@ internal static class ConfigurationCodec
     /// <summary>Writes a configuration without the format version, for embedding in another message.</summary>
     public static void Write(ref WireWriter writer, Configuration configuration)
     {
-        writer.Index(configuration.StateMachineVersion);
+        LevelFormat.Write(ref writer, configuration.Level, configuration.StateMachineVersion);
         writer.Group(configuration.Identity);
         WriteRecoveries(ref writer, configuration.Recoveries);
         writer.Index(configuration.Servers.Length);
@@ -70,7 +70,7 @@ internal static class ConfigurationCodec
     /// <summary>Reads a configuration written by <see cref="Write"/>.</summary>
     public static Configuration Read(ref WireReader reader)
     {
-        var stateMachineVersion = reader.Int();
+        var (level, stateMachineVersion) = LevelFormat.Read(ref reader);
         var identity = reader.Group();
         var recoveries = ReadRecoveries(ref reader);
         var servers = new Server[reader.Count(MinimumServerSize)];
@@ -87,6 +87,7 @@ internal static class ConfigurationCodec
             {
                 Recoveries = recoveries,
                 IsAwaitingRestore = isAwaitingRestore,
+                Level = level,
             };
         }
         catch (ArgumentException cause)

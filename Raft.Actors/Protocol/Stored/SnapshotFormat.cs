@@ -49,7 +49,8 @@ internal static class SnapshotFormat
 
     public static void Write(ref WireWriter writer, SnapshotCompleted message)
     {
-        writer.Byte(StoredFormats.SnapshotEvent.Written);
+        var level = message.Snapshots.Max(static snapshot => snapshot.Content.Configuration.Level);
+        writer.Byte(StoredFormats.SnapshotEvent.WrittenAt(level));
         writer.Index(message.Snapshots.Length);
         foreach (var snapshot in message.Snapshots)
         {

@@ -8,6 +8,9 @@ namespace Raft.Actors.Protocol.Stored;
 /// <param name="written">The version that a group writes at level 1, 2 and so on. The last holds for all later levels.</param>
 internal sealed class StoredFormat(string name, byte oldest, params byte[] written)
 {
+    /// <summary>The words by which every release since 0.3.0 refuses newer data. They never change.</summary>
+    public const string FromLaterVersion = "was written by a later version of RaftAkka";
+
     public string Name => name;
 
     public byte Oldest => oldest;
@@ -44,7 +47,7 @@ internal sealed class StoredFormat(string name, byte oldest, params byte[] writt
     {
         var readable = oldest == Newest ? $"format {Newest}" : $"formats {oldest} to {Newest}";
         return version > Newest
-            ? $"{name} in format {version} was written by a later version of RaftAkka; this version reads {readable}. "
+            ? $"{name} in format {version} {FromLaterVersion}; this version reads {readable}. "
                 + "Run the version that wrote it, or a later one"
             : $"{name} in format {version} was written by an earlier version of RaftAkka; this version reads {readable}. "
                 + JournalFormat.EarlierFormatRemedy;

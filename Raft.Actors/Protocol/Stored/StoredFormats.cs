@@ -49,8 +49,8 @@ internal static class StoredFormats
     /// <summary>JournalFormat, with the entries of EntryFormat.</summary>
     public static readonly StoredFormat JournalEvent = new("a journal event", oldest: 9, written: 9);
 
-    /// <summary>ConfigurationCodec.</summary>
-    public static readonly StoredFormat Configuration = new("a configuration", oldest: 5, written: 5);
+    /// <summary>ConfigurationCodec. Version 6 has a level (LevelFormat).</summary>
+    public static readonly StoredFormat Configuration = new("a configuration", oldest: 5, written: [5, 6]);
 
     /// <summary>SessionLimits.</summary>
     public static readonly StoredFormat SessionLimits = new("a session limits record", oldest: 2, written: 2);
@@ -86,8 +86,8 @@ internal static class StoredFormats
 
     // Snapshots and states.
 
-    /// <summary>SnapshotFormat, with the snapshot's descriptor.</summary>
-    public static readonly StoredFormat SnapshotEvent = new("the journal event of a snapshot", oldest: 9, written: 9);
+    /// <summary>SnapshotFormat, with the snapshot's descriptor. Version 10 has a level.</summary>
+    public static readonly StoredFormat SnapshotEvent = new("the journal event of a snapshot", oldest: 9, written: [9, 10]);
 
     /// <summary>SnapshotFormat.</summary>
     public static readonly StoredFormat SnapshotChunk = new("a snapshot chunk", oldest: 9, written: 9);
@@ -101,8 +101,8 @@ internal static class StoredFormats
     /// <summary>StateReplacement.</summary>
     public static readonly StoredFormat RestoreProgress = new("a restore", oldest: 1, written: 1);
 
-    /// <summary>Bookmark.</summary>
-    public static readonly StoredFormat Bookmark = new("the bookmark of an on-disk state", oldest: 1, written: 1);
+    /// <summary>Bookmark. Version 2 has a level.</summary>
+    public static readonly StoredFormat Bookmark = new("the bookmark of an on-disk state", oldest: 1, written: [1, 2]);
 
     /// <summary>RowSnapshot in Raft.Tables, with the rows of every RowKind, such as timers and messages.</summary>
     public static readonly StoredFormat Rows = new("a snapshot of tables", oldest: 4, written: 4);
@@ -134,8 +134,8 @@ internal static class StoredFormats
     /// <summary>SegmentFormat in Raft.Backups, with the entries of EntryFormat.</summary>
     public static readonly StoredFormat ArchiveSegment = new("a segment of the log archive", oldest: 3, written: 3);
 
-    /// <summary>ImageHead, which begins a base of the log archive.</summary>
-    public static readonly StoredFormat ReplicaImage = new("the image of a replica", oldest: 1, written: 1);
+    /// <summary>ImageHead, which begins a base of the log archive. Version 2 has a level.</summary>
+    public static readonly StoredFormat ReplicaImage = new("the image of a replica", oldest: 1, written: [1, 2]);
 
     /// <summary>RowLine in Raft.Tables. An import refuses a line with an unknown property.</summary>
     public static readonly StoredFormat TableExport = new("an export of tables", oldest: 1, written: 1) { IsImplicit = true };

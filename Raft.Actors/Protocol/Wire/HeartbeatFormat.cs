@@ -76,9 +76,18 @@ internal static class HeartbeatFormat
             writer.Index(disk.FreeBytes);
             writer.Index(disk.ReserveBytes);
         }
+
+        writer.Index(message.State?.SupportedLevel ?? GroupLevel.First);
     }
 
-    public static HeartbeatResponse ReadResponse(ref WireReader reader, PeerHeader header) => new(header, reader.Index())
+    public static HeartbeatResponse ReadResponse(ref WireReader reader, PeerHeader header)
+    {
+        var response = ReadRequiredFields(ref reader, header);
+        var level = reader.Remaining > 0 ? reader.Int() : GroupLevel.First;
+        return response.State is { } state ? response with { State = state with { SupportedLevel = level } } : response;
+    }
+
+    private static HeartbeatResponse ReadRequiredFields(ref WireReader reader, PeerHeader header) => new(header, reader.Index())
     {
         CapabilitiesDigest = reader.Hash(),
         Capabilities = reader.Bool() ? ReadCapabilities(ref reader) : null,

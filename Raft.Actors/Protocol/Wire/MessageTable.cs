@@ -104,6 +104,7 @@ internal static class MessageTable
         Request<EraseDeleted>("q.ed"),
         Request<EraseResults>("q.es"),
         Request<VerifyReplicas>("q.vr"),
+        Request<FinishUpgrade>("q.fu"),
 
         Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),
         Reply<ReadResult>("r.r", ReplyFormat.Write, ReplyFormat.ReadReadResult),

@@ -52,7 +52,10 @@ internal sealed class RecordFormat
 
             var isSigned = ((ICustomAttributeProvider?)parameter ?? property).IsDefined(typeof(SignedAttribute), inherit: false);
             var isOptional = nullability.Create(property).ReadState == NullabilityState.Nullable;
-            if (!fields.TryAdd(number, new Field(property, ValueFormat.Of(property.PropertyType, isSigned), isOptional)))
+            var format = _headers == 1 && property.PropertyType == typeof(Configuration)
+                ? ValueFormat.PeerConfiguration
+                : ValueFormat.Of(property.PropertyType, isSigned);
+            if (!fields.TryAdd(number, new Field(property, format, isOptional)))
             {
                 throw new NotSupportedException(
                     $"{type.Name}.{property.Name} and {fields[number].Property.Name} are both field {number}; give the new "

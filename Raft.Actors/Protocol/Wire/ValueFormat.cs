@@ -21,6 +21,10 @@ internal sealed record ValueFormat(PackValue Write, UnpackValue Read)
     /// <summary>The maximum length of a list. The longest is that of a server's types.</summary>
     public const int MaxItems = Capabilities.MaxTypes;
 
+    /// <summary>A configuration with its level, which a peer writes to its log, or refuses.</summary>
+    public static readonly ValueFormat PeerConfiguration =
+        Embedded((ref w, v) => ConfigurationCodec.Write(ref w, (Configuration)v), ConfigurationCodec.Read);
+
     private static readonly Dictionary<Type, ValueFormat> Ordinary = new()
     {
         [typeof(bool)] = new((ref w, v) => w.Write((bool)v), (ref r) => r.ReadBoolean()),
@@ -34,9 +38,10 @@ internal sealed record ValueFormat(PackValue Write, UnpackValue Read)
         [typeof(ServerId)] = new((ref w, v) => w.Write(((ServerId)v).Value), (ref r) => ReadServer(ref r)),
         [typeof(ReadOnlyMemory<byte>)] = new((ref w, v) => w.Write(((ReadOnlyMemory<byte>)v).Span), (ref r) => ReadBytes(ref r)),
 
-        // These have a hand-written format for the log or for heartbeats, which also validates them.
+        // These have a hand-written format for the log or for heartbeats, which also validates them. A client's configuration
+        // omits the level, so that clients of 0.3.0 work at every level.
         [typeof(Configuration)] = Embedded(
-            (ref w, v) => ConfigurationCodec.Write(ref w, (Configuration)v), ConfigurationCodec.Read),
+            (ref w, v) => ConfigurationCodec.Write(ref w, ((Configuration)v).AtLevel(GroupLevel.First)), ConfigurationCodec.Read),
         [typeof(ConsistencyCheck)] = Embedded(
             (ref w, v) => IntegrityFormat.Write(ref w, (ConsistencyCheck)v), IntegrityFormat.ReadCheck),
         [typeof(Pace)] = Embedded(

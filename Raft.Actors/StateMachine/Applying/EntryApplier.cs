@@ -218,7 +218,9 @@ internal sealed class EntryApplier(
     {
         if (entry.Kind == EntryKind.Configuration)
         {
-            state.SetVersion(ConfigurationCodec.Decode(entry.Data).StateMachineVersion);
+            var configuration = ConfigurationCodec.Decode(entry.Data);
+            state.SetVersion(configuration.StateMachineVersion);
+            state.SetLevel(configuration.Level);
             checks.EndDisputeIfRecovered(entry);
         }
 
@@ -305,7 +307,13 @@ internal sealed class EntryApplier(
     }
 
     private void Add(LogEntry entry, Command command, bool hasClient) => _batch.Add(
-        command with { Version = state.Version, LogTime = state.Sessions.Time, RevisionOffset = state.Sessions.RevisionOffset },
+        command with
+        {
+            Version = state.Version,
+            Level = state.Level,
+            LogTime = state.Sessions.Time,
+            RevisionOffset = state.Sessions.RevisionOffset,
+        },
         isResultNeeded: hasClient || entry.Session is not null);
 
     private void AdvanceLogTime(LogEntry entry)

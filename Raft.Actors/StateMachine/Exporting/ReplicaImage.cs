@@ -12,24 +12,28 @@ namespace Raft.Actors.StateMachine.Exporting;
 /// <param name="Version">The state machine version at that entry.</param>
 internal sealed record ImageHead(long Index, long Term, long Timestamp, int Version)
 {
+    /// <summary>The group's level at that entry.</summary>
+    public int Level { get; init; } = GroupLevel.First;
+
     /// <exception cref="MalformedMessageException">The block is malformed, or was written by another release.</exception>
     public static ImageHead Read(ReadOnlyMemory<byte> block)
     {
         var reader = new WireReader(block);
         StoredFormats.ReplicaImage.Check(reader.Byte());
-        var head = new ImageHead(reader.Index(), reader.Index(), reader.Signed(), reader.Int());
+        var (index, term, timestamp) = (reader.Index(), reader.Index(), reader.Signed());
+        var (level, version) = LevelFormat.Read(ref reader);
         reader.End();
-        return head;
+        return new ImageHead(index, term, timestamp, version) { Level = level };
     }
 
     public byte[] Write()
     {
         var writer = new WireWriter(64);
-        writer.Byte(StoredFormats.ReplicaImage.Written);
+        writer.Byte(StoredFormats.ReplicaImage.WrittenAt(Level));
         writer.Index(Index);
         writer.Index(Term);
         writer.Signed(Timestamp);
-        writer.Index(Version);
+        LevelFormat.Write(ref writer, Level, Version);
         return writer.ToArray();
     }
 }
@@ -44,7 +48,9 @@ internal sealed record ImageHead(long Index, long Term, long Timestamp, int Vers
 /// </remarks>
 internal sealed class ReplicaImage(AppliedState state, IStateMachineSnapshot machine) : IStateMachineSnapshot
 {
-    private readonly ImageHead _head = new(state.LastApplied, state.LastAppliedTerm, state.Sessions.Timestamp, state.Version);
+    private readonly ImageHead _head =
+        new(state.LastApplied, state.LastAppliedTerm, state.Sessions.Timestamp, state.Version) { Level = state.Level };
+
     private readonly ImmutableArray<ReadOnlyMemory<byte>> _sessions = SessionBlocks.Write(state.Sessions);
     private readonly IStateMachineSnapshot? _upload = state.Replacement.Write();
 

@@ -96,6 +96,7 @@ internal sealed class StateExports(
         {
             StateMachine = state.StateMachineName,
             LogTime = state.Sessions.Time,
+            Level = state.Level,
         };
         var chunkBytes = replica.Settings.Replication.MaxBytesPerMessage;
         var props = Props.Create(() => new StateExporter(view, first, chunkBytes)).On(DiskWorkers.Dispatcher);

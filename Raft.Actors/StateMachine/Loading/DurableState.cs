@@ -62,7 +62,8 @@ internal sealed class DurableState(
             condition.CancelQuarantine();
         }
 
-        replica.Node.Tell(new StateOpened(state.LastApplied, state.LastAppliedTerm, state.Version, state.Group));
+        replica.Node.Tell(
+            new StateOpened(state.LastApplied, state.LastAppliedTerm, state.Version, state.Group) { Level = state.Level });
         scrubs.Schedule(isSoon: true);
     }
 

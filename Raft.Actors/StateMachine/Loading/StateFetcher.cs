@@ -126,6 +126,11 @@ internal sealed class StateFetcher(
             return $"ends with entry {offered.Index}, before entry {needed}";
         }
 
+        if (offered.Level > replica.SupportedLevel)
+        {
+            return $"has level {offered.Level}, but this server supports only up to {replica.SupportedLevel}; upgrade RaftAkka";
+        }
+
         if (offered.Version > state.SupportedVersion)
         {
             return $"has version {offered.Version}, but this server supports only up to {state.SupportedVersion}; upgrade this "

@@ -124,6 +124,7 @@ internal sealed class StateLoader(
         state.AdoptReplacement(load.Replacement);
         state.AdvanceTo(content.Index, content.Term);
         state.SetVersion(content.Configuration.StateMachineVersion);
+        state.SetLevel(content.Configuration.Level);
         EndLoad();
         condition.Trust();
         condition.CancelQuarantine();

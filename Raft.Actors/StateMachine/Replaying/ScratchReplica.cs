@@ -111,7 +111,8 @@ internal sealed class ScratchReplica : IReplicaControl, IDisposable
         _sessions.Complete();
         State.AdvanceTo(_head!.Index, _head.Term);
         State.SetVersion(_head.Version);
-        RequireVersion(_head.Version);
+        State.SetLevel(_head.Level);
+        RequireSupport(_head.Level, _head.Version);
         State.NotifyRestored();
         State.ScheduleCommit();
     }
@@ -128,7 +129,8 @@ internal sealed class ScratchReplica : IReplicaControl, IDisposable
     {
         foreach (var entry in entries.Where(static entry => entry.Kind == EntryKind.Configuration))
         {
-            RequireVersion(ConfigurationCodec.Decode(entry.Data).StateMachineVersion);
+            var configuration = ConfigurationCodec.Decode(entry.Data);
+            RequireSupport(configuration.Level, configuration.StateMachineVersion);
         }
 
         LogSlot[][] slots = [.. entries.Select(static entry => new LogSlot(entry)).Chunk(LogView.SegmentLength)];
@@ -175,8 +177,15 @@ internal sealed class ScratchReplica : IReplicaControl, IDisposable
 
     private static ReplayException Unusable(string reason) => new($"the replayed state is unusable: {reason}");
 
-    private void RequireVersion(int version)
+    private void RequireSupport(int level, int version)
     {
+        if (level > _replica.SupportedLevel)
+        {
+            throw new ReplayException(
+                $"the log needs level {level} of RaftAkka, but this release supports {_replica.SupportedLevel}; run the release "
+                + "that wrote it");
+        }
+
         if (version > State.SupportedVersion)
         {
             throw new ReplayException(

@@ -40,6 +40,9 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public int Version { get; private set; }
 
+    /// <summary>The group's level at the last applied entry.</summary>
+    public int Level { get; private set; } = GroupLevel.First;
+
     /// <summary>
     /// The last entry reported to the node as applied. On-disk state may be ahead of this entry, and even of the node's commit
     /// index.
@@ -67,7 +70,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
 
     public string StateMachineName => ServerBuilds.Describe(Machine, replica.Settings.StateMachineName).StateMachine;
 
-    public Bookmark Bookmark => new(Group, LastApplied, LastAppliedTerm, Version, _lastSkip);
+    public Bookmark Bookmark => new(Group, LastApplied, LastAppliedTerm, Version, _lastSkip) { Level = Level };
 
     public Lineage Lineage => new(Sessions.RevisionOffset, _lastSkip);
 
@@ -101,6 +104,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         AdvanceTo(bookmark.Index, bookmark.Term);
         Group = bookmark.Group;
         Version = bookmark.Version;
+        Level = bookmark.Level;
         _lastSkip = bookmark.LastSkip;
         AdoptReplacement(NewReplacement(replica, isDurable: true));
         Replacement.ReadProgress(bookmark.Restore);
@@ -110,6 +114,8 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     public void AddApplyTime(TimeSpan elapsed) => _applyTime += elapsed;
 
     public void SetVersion(int version) => Version = version;
+
+    public void SetLevel(int level) => Level = level;
 
     public void RecordSkip(long index) => _lastSkip = Math.Max(_lastSkip, index);
 

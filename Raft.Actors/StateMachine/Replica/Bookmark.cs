@@ -15,6 +15,9 @@ namespace Raft.Actors.StateMachine.Replica;
 /// <param name="LastSkip">The index of the last skip entry that the state has honored; 0 if there is none.</param>
 internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int Version, long LastSkip)
 {
+    /// <summary>The group's level at that entry.</summary>
+    public int Level { get; init; } = GroupLevel.First;
+
     /// <summary>The progress of a manual restore; empty if there has never been one.</summary>
     public ReadOnlyMemory<byte> Restore { get; init; }
 
@@ -27,7 +30,9 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
         var reader = new WireReader(bytes);
         StoredFormats.Bookmark.Check(reader.Byte());
         var body = reader.CheckedBody();
-        var bookmark = new Bookmark(body.Group(), body.Index(), body.Index(), body.Int(), body.Index());
+        var (group, index, term) = (body.Group(), body.Index(), body.Index());
+        var (level, version) = LevelFormat.Read(ref body);
+        var bookmark = new Bookmark(group, index, term, version, body.Index()) { Level = level };
         sessions = body.Block();
         var restore = body.Remaining > 0 ? body.Bytes() : default;
         body.End();
@@ -40,11 +45,11 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     public byte[] Write(Sessions.SessionTable sessions)
     {
         var writer = new WireWriter(1024);
-        writer.Byte(StoredFormats.Bookmark.Written);
+        writer.Byte(StoredFormats.Bookmark.WrittenAt(Level));
         writer.Group(Group);
         writer.Index(Index);
         writer.Index(Term);
-        writer.Index(Version);
+        LevelFormat.Write(ref writer, Level, Version);
         writer.Index(LastSkip);
         var block = writer.BeginBlock();
         sessions.Write(ref writer);

@@ -36,6 +36,9 @@ internal record ReplicaEnvironment(
 
     /// <summary>The size of the largest entry that can be replicated, in bytes.</summary>
     public long MaxEntryBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The highest <see cref="GroupLevel"/> that the server supports.</summary>
+    public int SupportedLevel { get; init; } = GroupLevel.Newest;
 }
 
 /// <summary>The environment and the actor's services, which all components of a <see cref="StateMachineActor"/> use.</summary>

@@ -13,6 +13,8 @@ internal sealed record QuarantineBackup(
     /// <inheritdoc cref="BeginRestore.LogTime" />
     public long LogTime { get; init; }
 
+    public int Level { get; init; } = GroupLevel.First;
+
     /// <summary>Lazily enumerates the backup. Each buffer is valid only until the next one is requested.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Write(IEnumerable<ReadOnlyMemory<byte>> blocks)
     {
@@ -29,7 +31,7 @@ internal sealed record QuarantineBackup(
         }
 
         // This is a BackupManifest. That type belongs to Raft.Backups, which depends on this package.
-        var part = new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, LogTime, IsStale = true };
+        var part = new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, LogTime, Level, IsStale = true };
         var group = new { Name = Group, Kind = "Snapshot", Identity = Identity.ToString(), StateMachine, Part = part };
         var manifest = new { Id = id, StartedAt = Time, CompletedAt = Time, Groups = new[] { group } };
         records.Append(RecordKind.Manifest, JsonSerializer.SerializeToUtf8Bytes(manifest, JsonSerializerOptions.Web));

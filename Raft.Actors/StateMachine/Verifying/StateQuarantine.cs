@@ -27,6 +27,7 @@ internal sealed class StateQuarantine(
             replica.Settings.Group, group, state.StateMachineName, state.LastApplied, state.Version, replica.Clock.Now)
         {
             LogTime = state.Sessions.Time,
+            Level = state.Level,
         };
         var content = replica.Space.Limit(backup.Write(BlocksOf(snapshot)));
         var steps = replica.Files.QuarantineSnapshot(result.Term, result.Index, content);

@@ -1,3 +1,5 @@
+using Raft.Actors.Protocol.Stored;
+using Raft.Actors.Protocol.Wire;
 using Raft.Hosting.Health;
 using Raft.Tests.Actors.Client;
 
@@ -166,6 +168,24 @@ public sealed class VerdictTests
             new(members[0], MemberState.Leader, leader), new(members[1], MemberState.Follower, follower),
             new(members[2], MemberState.Unreachable, null),
         ]);
+    }
+
+    [Fact]
+    public void Member_that_cannot_give_a_status_because_of_its_release_is_incompatible_and_not_unreachable()
+    {
+        var newerData = StoredFormats.Configuration.DescribeRefusal(200);
+        object[] responses = [new MalformedMessage(), new InvalidRequest("format 7"), new Unavailable(newerData)];
+
+        Assert.Null(ClusterHealth.FindIncompatibility(new Unavailable("it is recovering from its journal")));
+        Assert.All(responses, static response =>
+        {
+            var reason = ClusterHealth.FindIncompatibility(response)!;
+            var reasons = new Dictionary<string, string> { ["akka.tcp://raft@n3:1"] = reason };
+            var problem = Survivors("a", 5, 5).WithIncompatible(reasons).Problem;
+
+            Assert.Contains("n3 is incompatible, n4 is unreachable", problem, StringComparison.Ordinal);
+            Assert.Contains("n3 runs a release of RaftAkka", problem, StringComparison.Ordinal);
+        });
     }
 
     private static string? GetProblemWithEmptyVoter(RaftRole roleOfOther, long term, string notServing)

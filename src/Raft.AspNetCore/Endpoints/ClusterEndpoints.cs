@@ -98,6 +98,7 @@ internal static class ClusterEndpoints
         Leader = group.Leader?.ServerId.Value,
         group.Leader?.Term,
         group.Leader?.CommitIndex,
+        Upgrade = UpgradeProgress.Of(group),
         Archive = ArchiveEndpoints.Show(
             group.Leader?.Archive
                 ?? group.Members.Select(static member => member.Status?.Archive).MinBy(static archive => archive?.Lag)),

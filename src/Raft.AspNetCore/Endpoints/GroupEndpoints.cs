@@ -13,6 +13,7 @@ internal sealed class GroupEndpoints
     private readonly SnapshotEndpoints _snapshots;
     private readonly EntryEndpoints _entries;
     private readonly VerifyEndpoints _verify;
+    private readonly UpgradeEndpoints _upgrade;
     private readonly StatusEndpoints _status;
     private readonly DashboardEndpoints _dashboard;
 
@@ -24,6 +25,7 @@ internal sealed class GroupEndpoints
         _snapshots = new(gateway, settings);
         _entries = new(gateway, settings);
         _verify = new(gateway);
+        _upgrade = new(gateway, settings);
         _status = new(gateway, health, settings, process);
         _dashboard = new(history, health, process);
     }
@@ -39,6 +41,7 @@ internal sealed class GroupEndpoints
         MemberEndpoints.Map(readable, context => resolve(context)._members);
         EntryEndpoints.Map(readable, context => resolve(context)._entries);
         VerifyEndpoints.Map(readable, context => resolve(context)._verify);
+        UpgradeEndpoints.Map(readable, context => resolve(context)._upgrade);
         StatusEndpoints.Map(readable, context => resolve(context)._status);
         DashboardEndpoints.Map(readable, context => resolve(context)._dashboard);
         SnapshotEndpoints.Map(routes.WithRequiredRole(Role.Operate, Role.Operate), context => resolve(context)._snapshots);

@@ -136,7 +136,11 @@ internal sealed class ArchiveExport(
     private static (IStateMachineSnapshot View, BackupPart Part) TakeView(ScratchReplica replica, int number)
     {
         var state = replica.State;
-        var part = new BackupPart(number, state.LastApplied, state.Version, 0, 0) { LogTime = state.Sessions.Time };
+        var part = new BackupPart(number, state.LastApplied, state.Version, 0, 0)
+        {
+            LogTime = state.Sessions.Time,
+            Level = state.Level,
+        };
         return (state.TakeView(), part);
     }
 

@@ -82,6 +82,7 @@ internal sealed class BaseWriter(ArchivedGroup group, TimelineFolder folder, App
             {
                 Time = stored.Moment.Time,
                 LogTime = export.LogTime,
+                Level = head.Level,
                 LastOffset = lastOffset,
             };
             return new BackupGroup(group.Name, part)

@@ -121,6 +121,7 @@ internal sealed record RecoveryPlan
         {
             Recoveries = before.Recoveries.Add(recovery),
             IsAwaitingRestore = before.IsAwaitingRestore,
+            Level = before.Level,
         };
 
         JournalIdentity JournalOf(ServerId id) => id == server ? journal : before.Find(id)?.Journal ?? default;

@@ -1,4 +1,7 @@
+using System.Collections.Concurrent;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Stored;
+using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft.Hosting.Health;
@@ -90,10 +93,11 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var self = provider.DefaultAddress.ToString();
         var process = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Process : null;
         ImmutableArray<string> contacts = [self, .. process?.ContactsOf(group) ?? []];
+        var incompatible = new ConcurrentDictionary<string, string>();
         var health = await GroupHealth.SurveyAsync(
             group, self, contacts, AskAsync, delay => Task.Delay(delay, cancellationToken));
         var report = process?.ReportOf(group);
-        health = health with
+        health = health.WithIncompatible(incompatible) with
         {
             RemoteQuarantine = RemoteQuarantines.Of(system).FindProblem(),
             OtherHistory = report?.OtherHistory,
@@ -106,7 +110,13 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             try
             {
                 var server = RaftClient.ResolveServer(system, address, group);
-                return await server.AskRemoteAsync(new GetStatus(), timeout, cancellationToken) as RaftStatus;
+                var response = await server.AskRemoteAsync(new GetStatus(), timeout, cancellationToken);
+                if (FindIncompatibility(response) is { } reason)
+                {
+                    incompatible[address] = reason;
+                }
+
+                return response as RaftStatus;
             }
             catch (AskTimeoutException)
             {
@@ -114,6 +124,17 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             }
         }
     }
+
+    /// <summary>Describes a response to a status request that only an incompatible release gives, or returns null.</summary>
+    internal static string? FindIncompatibility(object response) => response switch
+    {
+        MalformedMessage or InvalidRequest => "runs a release of RaftAkka with another protocol",
+
+        // 0.3.0 has no field for this.
+        Messages.Unavailable down when down.Message.Contains(StoredFormat.FromLaterVersion, StringComparison.Ordinal) =>
+            "runs a release of RaftAkka that is older than its data",
+        _ => null,
+    };
 
     private string DescribeTolerance()
     {

@@ -27,6 +27,9 @@ internal enum MemberState
     /// <summary>Its state machine has stopped or is blocked, or its state is being repaired.</summary>
     Faulted,
 
+    /// <summary>It runs a release of the library that does not support the group's level, its data or its protocol.</summary>
+    Incompatible,
+
     Unreachable,
 }
 
@@ -35,6 +38,9 @@ internal sealed record MemberHealth(Server Server, MemberState State, RaftStatus
 {
     /// <inheritdoc cref="GroupHealth.Label"/>
     public string Label => GroupHealth.Label(Server.Id);
+
+    /// <summary>Why the member is <see cref="MemberState.Incompatible"/>, as the rest of a sentence about it.</summary>
+    public string? Incompatibility { get; init; }
 
     public bool CountsTowardQuorum => Server.Suffrage == Suffrage.Voter && State is MemberState.Leader or MemberState.Follower;
 }
@@ -215,13 +221,31 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     {
         var leader = statuses.Where(static status => status.Role == RaftRole.Leader).MaxBy(static status => status.Term);
         var configuration = (leader ?? Newest(statuses))?.Configuration ?? Configuration.Empty;
+        var level = (leader ?? Newest(statuses))?.Upgrade.Level ?? GroupLevel.First;
         var members = configuration.Servers.Select(server =>
         {
             var own = statuses.FirstOrDefault(status => status.ServerId == server.Id);
-            return new MemberHealth(server, StateOf(server, own, leader), own);
+            return own?.Upgrade.SupportedLevel < level
+                ? new MemberHealth(server, MemberState.Incompatible, own)
+                {
+                    Incompatibility = GroupLevel.DescribeLack(own.Software, own.Upgrade.SupportedLevel, level),
+                }
+                : new MemberHealth(server, StateOf(server, own, leader), own);
         });
         return new GroupHealth(name, leader, [.. members]) { IsSilent = statuses.Count == 0 };
     }
+
+    /// <summary>Names the members that responded without a status, because they run an incompatible release.</summary>
+    /// <param name="reasons">The <see cref="MemberHealth.Incompatibility"/> by address.</param>
+    public GroupHealth WithIncompatible(IReadOnlyDictionary<string, string> reasons) => this with
+    {
+        Members =
+        [
+            .. Members.Select(member => member.Status is null && reasons.TryGetValue(member.Server.Address, out var reason)
+                ? member with { State = MemberState.Incompatible, Incompatibility = reason }
+                : member),
+        ],
+    };
 
     /// <summary>Asks the members for their statuses, starting with one server. It needs no quorum.</summary>
     /// <param name="name">The group's name.</param>
@@ -386,6 +410,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private static string AdviceFor(MemberHealth member) => member.State switch
     {
         MemberState.Unreachable => $"Start {member.Label}, or replace it",
+        MemberState.Incompatible =>
+            $"{member.Label} {member.Incompatibility}. Run the newest release on it, and keep its data",
         MemberState.Full or MemberState.Lagging when member.Status!.IsLogFull =>
             $"{member.Label} stores no commands: {member.Status.SnapshotProblem} (docs/operations/troubleshooting.md, Full log)",
         MemberState.Full => $"Delete data, or enlarge the disk of {member.Label}",
@@ -425,6 +451,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         {
             // A leader with a full log refuses all commands, whatever else is wrong.
             return AdviceFor(Leader.IsLogFull ? Members.FirstOrDefault(member => member.Status == Leader) ?? worst : worst);
+        }
+
+        if (Members.FirstOrDefault(static member => member.State == MemberState.Incompatible) is { } incompatible)
+        {
+            return AdviceFor(incompatible);
         }
 
         if (CountVoters(static state => state is not (MemberState.Empty or MemberState.Unreachable)) >= Quorum.SizeOf(Voters))

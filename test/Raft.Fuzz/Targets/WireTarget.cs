@@ -30,6 +30,7 @@ internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
     private static readonly HashSet<string> AdminManifests = new(StringComparer.Ordinal)
     {
         "q.t", "q.bs", "q.av", "q.an", "q.dv", "q.rm", "q.x", "q.rs", "q.rb", "q.rp", "q.rc", "q.se", "q.ts", "q.pb", "q.vr",
+        "q.fu",
     };
 
     private static readonly string[] Actors =

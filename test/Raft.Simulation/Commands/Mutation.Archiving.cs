@@ -55,7 +55,8 @@ internal sealed partial record Mutation
         ForProduct("archive: a group that waits accepts commands", "Node/Leader/Proposals/ProposalValidator.cs",
             "state.Configuration.IsAwaitingRestore && !MayBeRestore(apply, data)", "false") with { Needs = "archive,typed" },
         ForProduct("archive: a change of the configuration ends the wait", "Api/Model/Configuration.cs",
-            "IsAwaitingRestore = IsAwaitingRestore", "IsAwaitingRestore = false") with { Needs = "archive,archived loss" },
+            "IsAwaitingRestore = IsAwaitingRestore, Level", "IsAwaitingRestore = false, Level")
+            with { Needs = "archive,archived loss" },
     ];
 
     private static Mutation ForArchive(string name, string file, string original, string replacement, string needs = "") =>

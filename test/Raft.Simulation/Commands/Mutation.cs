@@ -558,6 +558,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. TransactionRows,
         .. WebService,
         .. Subtle,
+        .. Levels,
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

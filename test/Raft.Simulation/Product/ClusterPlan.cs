@@ -44,6 +44,9 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
     /// <summary>Whether a typed service gets commands just as a restore completes or a leadership transfer begins.</summary>
     public bool IsPipelined { get; init; }
 
+    /// <summary>Whether the servers begin with the previous release of the library (<see cref="LibraryUpgrade"/>).</summary>
+    public bool IsUpgraded { get; init; }
+
     /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
     public IEnumerable<string> Options => new[]
     {
@@ -55,10 +58,11 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
         StagesRaces ? "races" : null,
         Features.Count == 1 ? "single" : null,
         IsPipelined ? "pipelined" : null,
+        IsUpgraded ? "upgraded" : null,
     }.OfType<string>();
 
     public static ImmutableArray<string> OptionNames { get; } =
-        ["list", "discovery", "large", "leases", "wide", "archive", "races", "single", "pipelined"];
+        ["list", "discovery", "large", "leases", "wide", "archive", "races", "single", "pipelined", "upgraded"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "dictionary", "locks", "entities", "typed"];
@@ -113,6 +117,7 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
             IsArchived = SeededRandom.Stream(seed, "archive").Chance(0.3),
             StagesRaces = SeededRandom.Stream(seed, "races").Chance(0.1),
             IsPipelined = isPipelined,
+            IsUpgraded = SeededRandom.Stream(seed, "library").Chance(0.1),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
             WatchBytes = random.Pick(1000, 5000, 4 << 20),

@@ -31,6 +31,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         cluster.Spawn(async () =>
         {
             StartServices();
+            cluster.Library.Start();
             await cluster.DelayAsync(until);
             await CheckRecoveryAsync(3 * recoveryTime);
             isOver = true;

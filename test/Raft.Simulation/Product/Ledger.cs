@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 
@@ -14,6 +15,10 @@ internal sealed record LedgerState(ImmutableSortedDictionary<string, long[]> Lis
 {
     public static readonly LedgerState Empty = new(ImmutableSortedDictionary<string, long[]>.Empty, 0, null, 0);
 
+    /// <summary>The number of <see cref="Ledger.NewCommand"/>s, which only the newer format of the state has.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int NewCommands { get; init; }
+
     public bool IsEncodedIn(List<byte[]> blocks) =>
         blocks is [var only] && only.AsSpan().EndsWith(JsonSerializer.SerializeToUtf8Bytes(this));
 }
@@ -25,12 +30,17 @@ internal sealed record LedgerPage(long[] List, long Revision, bool HasTimer, lon
 /// An application's own state machine. A command appends a number to a key's list, and starts a timer unless one is pending.
 /// </summary>
 internal class Ledger(LedgerService service, Replica? replica, SeededRandom random)
-    : IStateMachine, ITimedStateMachine, IVersionedStateMachine
+    : IStateMachine, ITimedStateMachine, IVersionedStateMachine, ILevelRule
 {
     /// <summary>A command that throws.</summary>
     public const string PoisonCommand = "poison";
 
+    /// <summary>A command of the newest level. To the previous release it is one more tick of the timer.</summary>
+    public const string NewCommand = "new";
+
     public static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(12);
+
+    private readonly int _supportedLevel = replica is null ? GroupLevel.Newest : service.Cluster.Library.LevelOf(replica.Id);
 
     public int SupportedVersion { get; } = replica?.Server.SupportedVersion ?? int.MaxValue;
 
@@ -39,6 +49,8 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     public LedgerState State { get; protected set; } = LedgerState.Empty;
 
     public HashSet<IStateMachineSnapshot> OpenViews { get; } = [];
+
+    public int LevelOf(object command) => command is NewCommand ? _supportedLevel : GroupLevel.First;
 
     public object? Apply(in Command command)
     {
@@ -51,6 +63,18 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         service.Spikes.Run(replica, command.Value);
         State = State with { Revision = command.Revision, Divergence = replica?.Divergence?.Id ?? State.Divergence };
         service.OnHeld(replica, State.Divergence);
+        service.Cluster.Library.CheckCommand(replica, _supportedLevel, command);
+        if (State.NewCommands > 0 && command.Level < GroupLevel.Newest)
+        {
+            service.Cluster.Report($"a state has the newer format below its level; {service.Name} {replica}");
+        }
+
+        if (command is { Value: NewCommand, Level: GroupLevel.Newest })
+        {
+            State = State with { NewCommands = State.NewCommands + 1 };
+            return State.NewCommands;
+        }
+
         if ((command.Value as string)?.Split(' ') is not [var key, var write])
         {
             State = State with { DueAt = State.DueAt <= command.LogTime ? null : State.DueAt };
@@ -100,6 +124,11 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         var state = stream.ReadByte() == service.Encoding
             ? JsonSerializer.Deserialize<LedgerState>(stream)!
             : throw new InvalidDataException("the snapshot has another release's encoding");
+        if (state.NewCommands > 0 && _supportedLevel < GroupLevel.Newest)
+        {
+            service.Cluster.Report($"the previous release loaded a state in the newer format; {service.Name} {replica}");
+        }
+
         return () =>
         {
             State = state;

@@ -1,4 +1,6 @@
 using Raft.Actors.Node;
+using Raft.Actors.Protocol.Stored;
+using Raft.Actors.StateMachine.Replica;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
@@ -134,6 +136,8 @@ internal sealed class Replica
         {
             Cluster.Report($"a state without a bookmark was taken for an empty one; {Group.Name} {Id}");
         }
+
+        Cluster.Library.CheckFormat(this, StoredFormats.Bookmark, bookmark.Span[0], Bookmark.Read(bookmark, out _).Level);
 
         // The first commit of a new state has only its bookmark.
         Files.HasNewState |= !Files.IsCreatingState();

@@ -111,6 +111,7 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
         }
 
         service.Archiving?.Rules.Observe(node);
+        Cluster.Library.Observe(replica, node);
         CheckIntegrity(replica, node);
         RareStates.Observe(replica, node);
         CheckHistory(replica, node);

@@ -244,6 +244,7 @@ internal abstract class Service(SimulatedCluster cluster, string name)
             StateDirectory = static () => "simulated",
             FixedBuild = $"release {server.SupportedVersion}{(replica.Rewrite is null ? null : " changed")}",
             ArePeersAuthenticated = true,
+            SupportedLevel = cluster.Library.LevelOf(server.Id),
         };
         environment = Deployment.Connect(server, Archiving?.Connect(server, environment) ?? environment);
         environment = Customize(replica, environment);

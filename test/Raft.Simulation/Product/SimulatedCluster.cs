@@ -49,6 +49,8 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public WallClocks Clocks => field ??= new WallClocks(this);
 
+    public LibraryUpgrade Library => field ??= new LibraryUpgrade(this);
+
     public ImmutableArray<ServerId> Servers { get; }
 
     /// <summary>The servers that the operator wants as members.</summary>

@@ -42,6 +42,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("replace", IsFault: false, RoutineActions.ReplaceAsync),
         new("scale", IsFault: false, RoutineActions.ScaleAsync),
         new("deploy", IsFault: false, RoutineActions.DeployAsync),
+        new("upgrade", IsFault: false, static run => run.Cluster.Library.RunAsync(run)),
         new("release", IsFault: false, TypedSteps.ReleaseAsync),
         new("unfit release", IsFault: false, TypedSteps.DeployUnfitReleaseAsync),
         new("unversioned release", IsFault: false, UnversionedRelease.RunAsync),
@@ -97,6 +98,11 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
             if (name is "bad bucket" or "archive restore" or "archived loss" or "clone" or "rollback" or "skip")
             {
                 isDrawn = isArchived && random.Chance(0.6);
+            }
+
+            if (name == "upgrade")
+            {
+                (isDrawn, isCommon) = (ClusterPlan.Draw(seed).IsUpgraded, true);
             }
 
             var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));

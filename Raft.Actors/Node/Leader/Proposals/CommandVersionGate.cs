@@ -82,7 +82,7 @@ internal sealed class CommandVersionGate(
     }
 
     // A release that cannot read the state must be rolled back, and the earlier one would not support a higher version.
-    private Server? FindUnconfirmedRelease() =>
+    public Server? FindUnconfirmedRelease() =>
         state.Configuration.Servers.FirstOrDefault(server => FitnessOf(server.Id)?.IsConfirmedIn(state.Term) == false);
 
     private ReleaseFitness? FitnessOf(ServerId server) =>

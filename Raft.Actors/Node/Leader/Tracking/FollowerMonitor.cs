@@ -70,7 +70,7 @@ internal sealed class FollowerMonitor(
             return "it does not respond to the leader";
         }
 
-        var reported = follower.NotServing ?? follower.State?.Lagging;
+        var reported = followers.FindIncompatibility(follower.Server.Id) ?? follower.NotServing ?? follower.State?.Lagging;
         if (follower.Transfer is { Progress: var progress })
         {
             var receiving = $"it is receiving the leader's state ({ProgressText.Describe(progress)})";

@@ -54,6 +54,12 @@ internal sealed class Followers(NodeState state, NodeOutput output, LeaderState 
     public bool HasRecentContact(ServerId server) =>
         Find(server)?.LastResponseAt is { } lastContact && state.Now - lastContact <= state.Settings.LeaderLeaseTimeout;
 
+    /// <summary>Describes a follower's release if it does not support the group's level; otherwise null.</summary>
+    public string? FindIncompatibility(ServerId server) =>
+        Find(server) is { State.SupportedLevel: var supported } follower && supported < state.Configuration.Level
+            ? $"it {GroupLevel.DescribeLack(follower.Capabilities?.Software, supported, state.Configuration.Level)}; upgrade it"
+            : null;
+
     /// <summary>Returns the time within which a majority of the voters completes a journal write.</summary>
     public TimeSpan GetQuorumWriteTime()
     {

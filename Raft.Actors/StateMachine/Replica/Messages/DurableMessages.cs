@@ -5,7 +5,11 @@ namespace Raft.Actors.StateMachine.Replica.Messages;
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Version">The state machine version at that entry.</param>
 /// <param name="Group">The group whose log produced the state.</param>
-internal sealed record StateOpened(long Index, long Term, int Version, GroupIdentity Group);
+internal sealed record StateOpened(long Index, long Term, int Version, GroupIdentity Group)
+{
+    /// <summary>The group's level at that entry.</summary>
+    public int Level { get; init; } = GroupLevel.First;
+}
 
 /// <summary>
 /// To the node: the on-disk state includes entries that the group has discarded or skipped. It must be replaced by the

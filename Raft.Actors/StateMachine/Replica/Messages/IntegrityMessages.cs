@@ -15,6 +15,8 @@ internal sealed record StateMachineCreated(
 
     public RequestContract? Contract { get; init; }
 
+    public ILevelRule? LevelRule { get; init; }
+
     /// <summary>The hash at the last graceful stop; null if there is none.</summary>
     public RecordedHash? LastStop { get; init; }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
 

@@ -44,10 +44,11 @@ public sealed class ConfigurationHistoryTests
                     0));
         }
 
-        Assert.Equal(
-            (5L, 9L, 9L, null), (_history.FirstAbove(0), _history.FirstAbove(1), _history.FirstAbove(2), _history.FirstAbove(3)));
+        long? FirstAbove(int version) => _history.FindFirstUnsupported(found => found.StateMachineVersion <= version);
+
+        Assert.Equal((5L, 9L, 9L, null), (FirstAbove(0), FirstAbove(1), FirstAbove(2), FirstAbove(3)));
         _history.TruncateFrom(9);
-        Assert.Null(_history.FirstAbove(1));
+        Assert.Null(FirstAbove(1));
         Assert.Throws<ArgumentOutOfRangeException>(() => group.WithStateMachineVersion(2).WithStateMachineVersion(1));
         Assert.Equal(2, group.WithStateMachineVersion(2).Without(new ServerId("n2")).With(group.Servers[0]).StateMachineVersion);
     }

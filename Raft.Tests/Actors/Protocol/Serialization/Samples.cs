@@ -416,6 +416,18 @@ internal static class Samples
         ("EraseResults", new EraseResults(131)),
         ("ErasureProgress", new ErasureProgress("a snapshot")),
         ("WitnessReport", new WitnessReport(new JournalIdentity(9), true, false) { Hash = new StateHash(1, 2) }),
+        ("FinishUpgrade", new FinishUpgrade()),
+        ("RaftStatus/upgrade", CheckedStatus() with
+        {
+            Upgrade = new(1, 2, CanRollBack: true) { Waiting = ["increments"], Obstacle = "n2 is down" },
+        }),
+        ("HeartbeatResponse/level", new HeartbeatResponse(Identified, 300) { State = new(131, 0) { SupportedLevel = 2 } }),
+        ("BootstrapVoteResponse/level", new BootstrapVoteResponse(Identified, null) { SupportedLevel = 2 }),
+        ("BootstrapEntryWritten/level", new BootstrapEntryWritten(Identified, Servers.AtLevel(2))),
+        ("EntriesAppended/level", new EntriesAppended(
+            [new LogEntry(130, 300, EntryKind.Configuration, ConfigurationCodec.Encode(Servers.AtLevel(2)), default, 1)])),
+        ("SnapshotCompleted/level", new SnapshotCompleted(
+            [new StoredSnapshot(new SnapshotDescriptor(131, 300, Servers.AtLevel(2), 130, 9, 7), 3, 1, 9)], false, 300, default)),
         ("VerifyReplicas", new VerifyReplicas { Source = new ServerId("n2") }),
         ("Heartbeat/report", new Heartbeat(
             Identified with { Identity = Identified.Identity! with { StateMachine = 0x0102_0304_0506_0708 } }, 300)

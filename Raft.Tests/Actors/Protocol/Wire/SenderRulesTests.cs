@@ -17,7 +17,7 @@ public sealed class SenderRulesTests
         [AllowedSender.ServerInFirstField] = "q.pb r.pb r.ds",
         [AllowedSender.Anyone] =
             "q.a q.b q.v q.r q.l q.s q.x q.sr q.sk q.sc q.c q.cr q.t q.bs q.av q.an q.dv q.rm q.ts q.ds q.rs q.rb q.rp q.rc "
-            + "q.rx q.rk q.ry q.w q.se q.vr q.wr q.ed q.es q.ws q.eo q.er q.og q.wa",
+            + "q.rx q.rk q.ry q.w q.se q.vr q.wr q.ed q.es q.ws q.eo q.er q.og q.wa q.fu",
         [AllowedSender.AnyServer] =
             "r.a r.r r.v r.l r.s r.x r.sr r.sk r.sc r.t r.c r.cc r.ts r.rs r.rb r.rp r.rc r.w r.se r.wr r.ws "
             + "f.nl f.et f.ol f.tl "

@@ -66,7 +66,7 @@ public sealed class VersionTests
     public void Configuration_of_a_later_version_is_rejected()
     {
         var bytes = ConfigurationCodec.Encode(Configuration.Empty).Bytes.ToArray();
-        bytes[0] = 6;
+        bytes[0] = (byte)(StoredFormats.Configuration.Newest + 1);
         var failure = Assert.Throws<MalformedMessageException>(
             () => ConfigurationCodec.Decode(new EncodedPayload(PayloadFormat.Bytes, bytes)));
         Assert.Contains("later version", failure.Message, StringComparison.Ordinal);

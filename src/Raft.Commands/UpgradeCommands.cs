@@ -1,0 +1,38 @@
+using System.Text.Json.Nodes;
+
+namespace Raft.Commands;
+
+/// <summary>The command <c>upgrade finish</c>, which raises the groups to the newest level.</summary>
+internal static class UpgradeCommands
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    public static CliCommand Create(ServerOptions options)
+    {
+        var finish = new CliCommand("finish", "Raise the groups to the newest level, after which there is no rollback");
+        finish.SetAction(async (parsed, cancellationToken) =>
+        {
+            var groups = await options.GroupsOfAsync(parsed, cancellationToken);
+            using var servers = new FailoverHttpClient(options.UrlsOf(parsed), Timeout);
+
+            // One group at the new level would end the rollback of the whole process, so all are checked first.
+            var obstacles = (await servers.GetJsonAsync("/cluster", cancellationToken))["groups"]!.AsArray().OfType<JsonNode>()
+                .Where(group => groups.Contains($"{group["name"]}") && FindObstacle(group) is not null)
+                .Select(static group => $"in {group["name"]}, {FindObstacle(group)}")
+                .ToList();
+            if (obstacles.Count > 0)
+            {
+                await parsed.Error().WriteLineAsync($"nothing was changed: {OneLine.Of(string.Join("; ", obstacles))}");
+                return ExitCode.Failure;
+            }
+
+            return await new GroupRequest(HttpMethod.Post, "upgrade/finish")
+                .SendToAllAsync(servers, groups, parsed, parsed.GetValue(options.AsJson), cancellationToken);
+        });
+        return new CliCommand("upgrade", "Finish an upgrade of RaftAkka") { finish };
+    }
+
+    private static string? FindObstacle(JsonNode group) => group["upgrade"] is { } upgrade
+        ? (string?)upgrade["obstacle"]
+        : "the contacted server reports no level; it runs RaftAkka 0.3.0, or is not a member. Upgrade it, or contact another";
+}
