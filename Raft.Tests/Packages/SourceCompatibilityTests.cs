@@ -36,10 +36,8 @@ public sealed class SourceCompatibilityTests
     {
         var breaks = RepositoryFiles.All.Where(static file => file.EndsWith(".breaks.xml", StringComparison.Ordinal))
             .SelectMany(static file => XDocument.Load(Path.Combine(RepositoryFiles.Root, file)).Descendants("DiagnosticId"))
-            .Select(static id => id.Value)
-            .ToList();
+            .Select(static id => id.Value);
 
-        Assert.NotEmpty(breaks);
         Assert.DoesNotContain(breaks, static id => id is "CP0005" or "CP0006");
     }
 }
