@@ -58,8 +58,9 @@ internal static class StoppedServerCommand
         return [.. groups.Select(group => Select(config, group))];
     }
 
-    private static bool HasHadJournal(string directory) =>
-        JournalDirectory.Detect(directory) is not null || JournalDirectory.HasLostJournal(directory);
+    private static bool HasHadJournal(string directory) => JournalDirectory.Detect(directory) is not null
+        || JournalDirectory.HasLostJournal(directory)
+        || DatabaseMarker.Read(directory) is not null;
 
     // An application declares its groups in code, so the chosen one may have no section.
     private static Config Select(Config config, string group) =>

@@ -45,6 +45,21 @@ public sealed class PostgresStoppedServerTests(PostgresFixture postgres) : IDisp
     }
 
     [PostgresFact]
+    public async Task Recovery_of_all_groups_finds_them_by_their_directories()
+    {
+        var (first, second) = (JournalContract.NewGroup(), JournalContract.NewGroup());
+        await SeedAsync(Settings, first);
+        await SeedAsync(Settings, second);
+
+        var (code, text, error) = await RunAsync(
+            Settings, first, "offline", "recover", "--all-groups", "--servers", "n1@127.0.0.1:4053", "--yes");
+
+        Assert.Equal((0, string.Empty), (code, error));
+        Assert.Contains(first, text, StringComparison.Ordinal);
+        Assert.Contains(second, text, StringComparison.Ordinal);
+    }
+
+    [PostgresFact]
     public void Missing_tables_are_not_created()
     {
         var name = "db" + Guid.NewGuid().ToString("N")[..12];
