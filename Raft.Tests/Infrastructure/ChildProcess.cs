@@ -70,6 +70,12 @@ public sealed class ChildProcess : IDisposable
             return 0;
         }
 
+        if (arguments is ["depot", ..])
+        {
+            DepotSample.DepotApplication.Build(Microsoft.AspNetCore.Builder.WebApplication.CreateSlimBuilder()).Run();
+            return 0;
+        }
+
         if (arguments is [Backups.DisasterDrillTests.Command, ..])
         {
             return Backups.DisasterDrillTests.RunServer();

@@ -130,6 +130,17 @@ public sealed class PostgresFixture : IDisposable
         _directory?.Dispose();
     }
 
+    /// <summary>Creates an empty database, and returns its connection string.</summary>
+    internal string CreateDatabase()
+    {
+        var name = "raft_" + Guid.NewGuid().ToString("N");
+        using var connection = new NpgsqlConnection(ConnectionString);
+        connection.Open();
+        using var command = new NpgsqlCommand($"CREATE DATABASE {name}", connection);
+        command.ExecuteNonQuery();
+        return new NpgsqlConnectionStringBuilder(ConnectionString) { Database = name }.ConnectionString;
+    }
+
     /// <summary>Stops the server, like <c>pg_ctl stop -m fast</c>. Supported only for the temporary cluster.</summary>
     internal void Stop() => Command("stop");
 
@@ -151,7 +162,8 @@ public sealed class PostgresFixture : IDisposable
         Assert.Equal(command, _process.StandardOutput.ReadLine());
     }
 
-    private static string? Binaries()
+    /// <summary>Returns the folder of PostgreSQL's programs, or null if it is not installed.</summary>
+    internal static string? Binaries()
     {
         const string Root = "/usr/lib/postgresql";
         return Directory.Exists(Root)

@@ -103,6 +103,9 @@ internal sealed class HostProcess : IDisposable
     /// <summary>Replaces the command, starting with the next restart.</summary>
     public void RunAs(string command) => Options = Options with { Command = command };
 
+    /// <summary>Replaces any of the options but the ID and the HTTP address, starting with the next restart.</summary>
+    public void Change(Func<HostOptions, HostOptions> change) => Options = change(Options);
+
     public void Start()
     {
         Directory.CreateDirectory(Options.Directory);

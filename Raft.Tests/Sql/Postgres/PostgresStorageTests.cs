@@ -62,7 +62,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     [PostgresFact]
     public void Table_columns_match_the_Akka_Persistence_Sql_schema()
     {
-        var connectionInfo = CreateDatabase();
+        var connectionInfo = postgres.CreateDatabase();
         using var storage = RaftStorage.Open(Settings with { ConnectionString = connectionInfo }, N1, "kv");
         var pluginOptions = StorageSchema.AutoInitialized(LinqToDB.ProviderName.PostgreSQL15, connectionInfo);
         var raftOptions = StorageSchema.Options(storage, RaftStorage.JournalPlugin("kv"));
@@ -76,7 +76,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     [PostgresFact]
     public void Journal_of_commit_8e21cee7_is_refused_with_the_steps()
     {
-        var settings = Settings with { ConnectionString = CreateDatabase() };
+        var settings = Settings with { ConnectionString = postgres.CreateDatabase() };
         RaftStorage.Open(settings, N1, "kv").Dispose();
         Execute(settings.ConnectionString, File.ReadAllText(Backups.Format3BackupTests.Recorded("postgres.sql")));
 
@@ -90,7 +90,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     [PostgresFact]
     public void Servers_can_open_an_empty_database_concurrently()
     {
-        var settings = Settings with { ConnectionString = CreateDatabase() };
+        var settings = Settings with { ConnectionString = postgres.CreateDatabase() };
         var storages = new RaftStorage[8];
         Parallel.For(
             0, storages.Length, number => storages[number] = RaftStorage.Open(settings, new ServerId($"n{number}"), "kv"));
@@ -100,7 +100,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     [PostgresFact]
     public void User_without_CREATE_privilege_can_use_existing_tables()
     {
-        var connectionInfo = new NpgsqlConnectionStringBuilder(CreateDatabase());
+        var connectionInfo = new NpgsqlConnectionStringBuilder(postgres.CreateDatabase());
         RaftStorage.Open(Settings with { ConnectionString = connectionInfo.ConnectionString }, N1, "kv").Dispose();
         var role = "role_" + Guid.NewGuid().ToString("N");
         Execute(
@@ -144,7 +144,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     [PostgresFact]
     public void Database_with_synchronous_commit_off_is_rejected()
     {
-        var connectionInfo = CreateDatabase();
+        var connectionInfo = postgres.CreateDatabase();
         Execute(
             connectionInfo,
             $"ALTER DATABASE {new NpgsqlConnectionStringBuilder(connectionInfo).Database} SET synchronous_commit = off");
@@ -174,8 +174,8 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     [PostgresFact]
     public void Switch_to_another_database_is_refused_until_the_marker_is_deleted()
     {
-        var before = new NpgsqlConnectionStringBuilder(CreateDatabase());
-        var after = new NpgsqlConnectionStringBuilder(CreateDatabase());
+        var before = new NpgsqlConnectionStringBuilder(postgres.CreateDatabase());
+        var after = new NpgsqlConnectionStringBuilder(postgres.CreateDatabase());
         var switched = Settings with { ConnectionString = after.ConnectionString };
         RaftStorage.Open(Settings with { ConnectionString = before.ConnectionString }, N1, "kv").Dispose();
 
@@ -192,7 +192,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
     [PostgresFact]
     public void Search_path_is_refused_only_if_it_leads_to_other_tables()
     {
-        var database = CreateDatabase();
+        var database = postgres.CreateDatabase();
         RaftStorage.Open(Settings with { ConnectionString = database }, N1, "kv").Dispose();
         Execute(database, "CREATE SCHEMA other");
 
@@ -254,12 +254,5 @@ public sealed class PostgresStorageTests(PostgresFixture postgres) : IDisposable
         connection.Open();
         using var command = new NpgsqlCommand(sql, connection);
         command.ExecuteNonQuery();
-    }
-
-    private string CreateDatabase()
-    {
-        var name = "raft_" + Guid.NewGuid().ToString("N");
-        Execute(postgres.ConnectionString, $"CREATE DATABASE {name}");
-        return new NpgsqlConnectionStringBuilder(postgres.ConnectionString) { Database = name }.ConnectionString;
     }
 }

@@ -57,7 +57,8 @@ internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsC
         }
     }
 
-    private static CheckpointMark? Read(string path) =>
+    /// <summary>Reads the file; null if it is missing or torn.</summary>
+    public static CheckpointMark? Read(string path) =>
         File.Exists(path)
         && File.ReadAllBytes(path) is { Length: FileBytes } bytes
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(ContentBytes)) == Crc32C.Of(bytes.AsSpan(0, ContentBytes))

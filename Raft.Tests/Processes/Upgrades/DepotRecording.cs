@@ -1,0 +1,38 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Raft.Tests.Processes.Upgrades;
+
+/// <summary>The responses that the recorded release gave, by request.</summary>
+/// <param name="Contents">The responses that a restore into another cluster must give too.</param>
+/// <param name="Server">The responses that a restore changes: versions of keys, sessions, and identities of groups.</param>
+internal sealed record DepotFacts(JsonObject Contents, JsonObject Server);
+
+/// <summary>A folder that a <see cref="DepotRecorder"/> has written (docs/internals/testing.md, Recorded releases).</summary>
+internal sealed record DepotRecording(string Folder)
+{
+    /// <summary>The key of the encrypted backup and archive.</summary>
+    public const string Key = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
+
+    /// <summary>The name of PostgreSQL's dump, in the data directory of its server.</summary>
+    public const string Dump = "dump.sql";
+
+    /// <summary>The storage providers of the servers n1, n2 and n3.</summary>
+    public static readonly string[] Providers = ["files", "sqlite", "postgres"];
+
+    public static readonly JsonSerializerOptions Json =
+        new() { WriteIndented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public string this[string file] => Path.Combine(Folder, file);
+
+    public static DepotRecording Of(string version) => new(Path.Combine(RecordedRelease.Root, version, "depot"));
+
+    public static string ServerOf(string provider) => $"n{Array.IndexOf(Providers, provider) + 1}";
+
+    public Task UnpackAsync(string tarball, string directory) =>
+        DataTarball.UnpackAsync(this[$"{tarball}.tar.gz"], Directory.CreateDirectory(directory).FullName);
+
+    public DepotFacts FactsOf(string provider) =>
+        JsonSerializer.Deserialize<DepotFacts>(File.ReadAllText(this[$"{provider}.json"]))!;
+}

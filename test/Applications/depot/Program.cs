@@ -1,0 +1,2 @@
+// One local server: dotnet run -- --environment Development
+DepotSample.DepotApplication.Build(WebApplication.CreateBuilder(args)).Run();
