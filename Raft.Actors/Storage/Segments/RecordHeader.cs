@@ -14,8 +14,23 @@ internal enum SegmentRecordKind : byte
 }
 
 /// <summary>
+/// Marks the records of an atomic write, whose first sector was written after the others were durable. Such a write is either
+/// absent or complete. The numeric values are part of the file format, and 0.3.0 ignores them.
+/// </summary>
+internal enum RecordFlags : byte
+{
+    None = 0,
+
+    /// <summary>The last record of an atomic write. Two bits are set, so that one flip cannot clear them.</summary>
+    AtomicEnd = 3,
+
+    /// <summary>Any other record of an atomic write.</summary>
+    AtomicPart = 7,
+}
+
+/// <summary>
 /// The 24-byte, little-endian header of a segment record: the body length, a CRC-32C of the rest of the record, the kind, the
-/// position within the write batch, and the sequence number.
+/// flags, the position within the write batch, and the sequence number.
 /// </summary>
 /// <param name="Kind">The kind of record.</param>
 /// <param name="Length">The body's length in bytes.</param>
@@ -27,6 +42,8 @@ internal readonly record struct RecordHeader(SegmentRecordKind Kind, int Length,
 
     private const int ChecksumFrom = 8;
 
+    public RecordFlags Flags { get; init; }
+
     /// <summary>The size of the header and body, in bytes.</summary>
     public int TotalLength => Size + Length;
 
@@ -37,7 +54,8 @@ internal readonly record struct RecordHeader(SegmentRecordKind Kind, int Length,
     {
         BinaryPrimitives.WriteInt32LittleEndian(record, Length);
         record[8] = (byte)Kind;
-        record[9..12].Clear();
+        record[9] = (byte)Flags;
+        record[10..12].Clear();
         BinaryPrimitives.WriteInt32LittleEndian(record[12..], PositionInBatch);
         BinaryPrimitives.WriteInt64LittleEndian(record[16..], SequenceNr);
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record, ordinal));
@@ -57,7 +75,10 @@ internal readonly record struct RecordHeader(SegmentRecordKind Kind, int Length,
             (SegmentRecordKind)bytes[8],
             BinaryPrimitives.ReadInt32LittleEndian(bytes),
             BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]),
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]));
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]))
+        {
+            Flags = (RecordFlags)bytes[9],
+        };
         return header is
         {
             Kind: SegmentRecordKind.Event or SegmentRecordKind.Deletion, Length: >= 0, PositionInBatch: >= 0,

@@ -9,11 +9,11 @@ namespace Raft.Actors.Storage.Segments;
 /// <summary>
 /// The layout of a segment that overwrites an old file. Recovery recognizes a torn write by a sector that was never written
 /// (<see cref="TornWrite"/>). In a new file such a sector has zeros, but here it has old data. So a table after the header has
-/// the fingerprint of each old sector, and recovery reads a sector that still matches it as zeros.
+/// the fingerprint of each old sector, and a sector that still matches it is unwritten.
 /// </summary>
 /// <remarks>
-/// A written sector must not match by accident, as it would if an application stored the same value over and over. So the
-/// records are XORed with a mask that differs for each segment. This is no encryption.
+/// A write with a sector that matches takes a second sync, which would be common if an application stored the same value over and
+/// over. So the records are XORed with a mask that differs for each segment. This is no encryption.
 /// </remarks>
 internal static class ReusedFile
 {
@@ -28,8 +28,8 @@ internal static class ReusedFile
     public static int RecordsStart(int headerBytes, int oldSectors) =>
         (headerBytes + (oldSectors * FingerprintBytes) + SectorBytes - 1) / SectorBytes * SectorBytes;
 
-    /// <summary>Durably turns an old file into a segment without records, and returns its header.</summary>
-    public static SegmentHeader Format(IFile file, SegmentHeader header)
+    /// <summary>Durably turns an old file into a segment without records.</summary>
+    public static (SegmentHeader Header, UnwrittenSectors Unwritten) Format(IFile file, SegmentHeader header)
     {
         var sectors = (int)(file.Length / SectorBytes);
         if (file.Length % SectorBytes != 0)
@@ -49,14 +49,14 @@ internal static class ReusedFile
         start.Write(padding);
         file.Write(start.WrittenSpan, 0);
         file.Sync();
-        return header;
+        return (header, new UnwrittenSectors(ReadFingerprints(start.WrittenSpan, header)));
     }
 
     /// <summary>
     /// Returns how many zeros follow a write that ends at an offset. They fill the sector in which the next write begins, which
     /// then shows the end of the records as a new file does.
     /// </summary>
-    public static int PaddingAfter(long end) => SectorBytes - (int)(end % SectorBytes);
+    public static int PaddingAfter(long end) => TornWrite.RestOfSector(end);
 
     /// <summary>Masks bytes that belong at an offset of a segment, or unmasks them.</summary>
     public static void ToggleMask(Span<byte> bytes, long offset, long ordinal)
@@ -80,31 +80,18 @@ internal static class ReusedFile
         }
     }
 
-    /// <summary>Zeroes the sectors that this segment has never written, from an offset on.</summary>
-    /// <param name="file">The whole segment, with its records unmasked.</param>
-    /// <param name="header">Its header.</param>
-    /// <param name="end">The offset after the last intact record.</param>
+    /// <summary>Reads the fingerprints from the beginning of a segment's file. A new file has none.</summary>
     /// <remarks>The table needs no checksum: a damaged fingerprint can only make a torn write look like damage.</remarks>
-    public static void ClearUnwritten(Span<byte> file, SegmentHeader header, int end)
+    public static uint[] ReadFingerprints(ReadOnlySpan<byte> file, SegmentHeader header)
     {
-        var table = file[SegmentHeader.LengthFor(header.PersistenceId)..];
-        Span<byte> stored = stackalloc byte[SectorBytes];
-
-        // The last record may be intact by chance, if its only byte in an unwritten sector equals the old one.
-        for (var sector = end / SectorBytes; sector < file.Length / SectorBytes; sector++)
+        var fingerprints = new uint[header.OldSectors ?? 0];
+        var table = SegmentHeader.LengthFor(header.PersistenceId);
+        for (var sector = 0; sector < fingerprints.Length; sector++)
         {
-            var unmasked = file.Slice(sector * SectorBytes, SectorBytes);
-            unmasked.CopyTo(stored);
-            ToggleMask(stored, sector * SectorBytes, header.Ordinal);
-            var isOld = sector < header.OldSectors
-                && Crc32C.Of(stored) == BinaryPrimitives.ReadUInt32LittleEndian(table[(sector * FingerprintBytes)..]);
-
-            // Beyond the old file's end, an unwritten sector has zeros.
-            if (isOld || !stored.ContainsAnyExcept((byte)0))
-            {
-                unmasked[Math.Max(0, end - (sector * SectorBytes))..].Clear();
-            }
+            fingerprints[sector] = BinaryPrimitives.ReadUInt32LittleEndian(file[(table + (sector * FingerprintBytes))..]);
         }
+
+        return fingerprints;
     }
 
     private static void WriteFingerprints(IFile file, int sectors, ArrayBufferWriter<byte> table)

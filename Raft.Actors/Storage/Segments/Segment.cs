@@ -16,9 +16,13 @@ internal sealed class Segment : IDisposable
 
     private static readonly byte[] Zeros = new byte[GrowBy];
 
+    // The length of a filler's body. Its first byte has three bits, so a filler's own start is never ambiguous.
+    private const int FillerBytes = 7;
+
     private readonly IFile _file;
     private readonly List<SegmentIndexEntry> _index;
     private readonly long _lastWriteStart;
+    private UnwrittenSectors _unwritten = new([]);
     private long _allocatedTo;
 
     private Segment(string path, IFile file, SegmentHeader header, SegmentScan scan)
@@ -30,6 +34,7 @@ internal sealed class Segment : IDisposable
         LastSequenceNr = scan.LastSequenceNr;
         DeletedTo = scan.DeletedTo;
         End = scan.End;
+        Remains = scan.Remains;
         _lastWriteStart = scan.LastWriteStart;
         _allocatedTo = file.Length;
     }
@@ -54,6 +59,9 @@ internal sealed class Segment : IDisposable
 
     /// <summary>The offset after the last record.</summary>
     public long End { get; private set; }
+
+    /// <summary>The size of what followed the last record when the segment was opened, in bytes.</summary>
+    public int Remains { get; }
 
     /// <summary>Durably creates a new segment file.</summary>
     /// <exception cref="IOException">
@@ -89,6 +97,7 @@ internal sealed class Segment : IDisposable
     /// <remarks>The file gets its header before its name, so a crash leaves either a spare file or an empty segment.</remarks>
     public static Segment Reuse(IFileSystem fileSystem, string spare, string path, SegmentHeader header)
     {
+        UnwrittenSectors unwritten;
         using (var file = fileSystem.Open(spare, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete))
         {
             // Windows cannot sync a directory, so this is what makes the spare name durable there.
@@ -97,12 +106,14 @@ internal sealed class Segment : IDisposable
                 file.Sync();
             }
 
-            header = ReusedFile.Format(file, header);
+            (header, unwritten) = ReusedFile.Format(file, header);
         }
 
         fileSystem.Move(spare, path);
         fileSystem.SyncDirectory(System.IO.Path.GetDirectoryName(path)!);
-        return OpenScanned(fileSystem, path, header, SegmentScan.Empty(header), isReadOnly: false);
+        var segment = OpenScanned(fileSystem, path, header, SegmentScan.Empty(header), isReadOnly: false);
+        segment._unwritten = unwritten;
+        return segment;
     }
 
     /// <summary>Opens a segment and verifies all its records, without modifying the file.</summary>
@@ -216,20 +227,98 @@ internal sealed class Segment : IDisposable
         ArrayBufferWriter<byte> records, ReadOnlySpan<SegmentIndexEntry> offsets, long lastSequenceNr, long deletedTo)
     {
         var length = records.WrittenCount;
-        if (Header.IsReused)
+        records.GetSpan(TornWrite.SectorBytes);
+        records.Advance(TornWrite.SectorBytes);
+        Write(MemoryMarshal.AsMemory(records.WrittenMemory).Span, length);
+        foreach (var (sequenceNr, offset) in offsets)
         {
-            var padding = ReusedFile.PaddingAfter(End + length);
-            records.GetSpan(padding)[..padding].Clear();
-            records.Advance(padding);
-            Header.ToggleMask(MemoryMarshal.AsMemory(records.WrittenMemory).Span, End);
+            SegmentIndexEntry.Add(_index, sequenceNr, End + offset);
         }
 
-        _file.Write(records.WrittenSpan, End);
-        var end = End + records.WrittenCount;
+        End += length;
+        LastSequenceNr = lastSequenceNr;
+        DeletedTo = deletedTo;
+    }
+
+    /// <summary>Durably writes records at the end, so that recovery can tell a tear from damage, whatever they hold.</summary>
+    /// <param name="buffer">The records, and then a sector of room.</param>
+    /// <param name="length">The size of the records.</param>
+    private void Write(Span<byte> buffer, int length)
+    {
+        var hasAmbiguousStart = HasAmbiguousStart(buffer[..length]);
+        var stored = PadAndMask(buffer, length);
+        if (!hasAmbiguousStart && !TornWrite.HasAmbiguousSector(stored, End, _unwritten))
+        {
+            WriteAndSync(stored, End);
+            return;
+        }
+
+        // The first sector decides whether an atomic write exists, so it must hold a whole header.
+        Header.ToggleMask(stored, End);
+        if (TornWrite.RestOfSector(End) < RecordHeader.Size)
+        {
+            AppendFiller();
+            Write(buffer, length);
+            return;
+        }
+
+        MarkAsAtomic(buffer[..length]);
+        stored = PadAndMask(buffer, length);
+        var first = TornWrite.RestOfSector(End);
+        WriteAndSync(stored[first..], End + first);
+        WriteAndSync(stored[..first], End);
+    }
+
+    private bool HasAmbiguousStart(ReadOnlySpan<byte> records)
+    {
+        for (var at = 0; RecordHeader.TryRead(records[at..], out var record); at += record.TotalLength)
+        {
+            if (TornWrite.HasAmbiguousStart(records[at..], End + at))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void MarkAsAtomic(Span<byte> records)
+    {
+        for (; RecordHeader.TryRead(records, out var record); records = records[record.TotalLength..])
+        {
+            var flags = record.TotalLength < records.Length ? RecordFlags.AtomicPart : RecordFlags.AtomicEnd;
+            (record with { Flags = flags }).WriteTo(records[..record.TotalLength], Ordinal);
+        }
+    }
+
+    /// <summary>Moves the end into the next sector, with a deletion that deletes nothing new.</summary>
+    private void AppendFiller()
+    {
+        var header = new RecordHeader(SegmentRecordKind.Deletion, FillerBytes, 0, DeletedTo);
+        Span<byte> buffer = stackalloc byte[header.TotalLength + TornWrite.SectorBytes];
+        buffer.Fill(byte.MaxValue);
+        header.WriteTo(buffer[..header.TotalLength], Ordinal);
+        WriteAndSync(PadAndMask(buffer, header.TotalLength), End);
+        End += header.TotalLength;
+    }
+
+    /// <summary>Returns what the file gets for the records at the beginning of a buffer.</summary>
+    private Span<byte> PadAndMask(Span<byte> buffer, int length)
+    {
+        var stored = buffer[..(length + (Header.IsReused ? ReusedFile.PaddingAfter(End + length) : 0))];
+        stored[length..].Clear();
+        Header.ToggleMask(stored, End);
+        return stored;
+    }
+
+    private void WriteAndSync(ReadOnlySpan<byte> stored, long offset)
+    {
+        _file.Write(stored, offset);
+        var end = offset + stored.Length;
         if (end > _allocatedTo)
         {
             // Preallocate space after a small write. Large writes extend the file themselves.
-            if (length < GrowBy / 8)
+            if (stored.Length < GrowBy / 8)
             {
                 _file.Write(Zeros, end);
                 end += Zeros.Length;
@@ -239,14 +328,6 @@ internal sealed class Segment : IDisposable
         }
 
         _file.Sync();
-        foreach (var (sequenceNr, offset) in offsets)
-        {
-            SegmentIndexEntry.Add(_index, sequenceNr, End + offset);
-        }
-
-        End += length;
-        LastSequenceNr = lastSequenceNr;
-        DeletedTo = deletedTo;
     }
 
     /// <summary>Makes a newly opened segment durable up to its last record. A reused file must get no more records.</summary>

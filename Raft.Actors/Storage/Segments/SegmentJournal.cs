@@ -64,6 +64,14 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
             }
 
             _mark = ConfirmedMark.Create(_fileSystem, _directory, _persistenceId, log.LastSequenceNr);
+            if (log.DroppedWrite is { } dropped)
+            {
+                _logger.Warning(
+                    "{Server} dropped a write after event {SequenceNr} that a crash had interrupted, and that was never "
+                        + "acknowledged: {Location}",
+                    _persistenceId, log.LastSequenceNr, dropped);
+            }
+
             if (log.HasSkippedDamage)
             {
                 _logger.Warning(

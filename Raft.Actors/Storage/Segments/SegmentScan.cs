@@ -16,19 +16,23 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     /// <summary>The offset of the last write that has a valid record; 0 if the header was the last write.</summary>
     public long LastWriteStart { get; init; }
 
+    /// <summary>How far written sectors reach beyond the last valid record, in bytes.</summary>
+    public int Remains { get; init; }
+
     public static SegmentScan Empty(SegmentHeader header) =>
         new(header.FirstSequenceNr - 1, header.DeletedTo, header.RecordsStart, [], SegmentTail.Free);
 
     /// <summary>Scans a whole segment.</summary>
-    /// <param name="bytes">The file's content, with its records unmasked. Unwritten sectors are zeroed in it.</param>
+    /// <param name="bytes">The file's content, with its records unmasked.</param>
     /// <param name="header">The segment's header.</param>
     /// <param name="from">The offset of the first record.</param>
-    public static SegmentScan Of(Span<byte> bytes, SegmentHeader header, int from)
+    public static SegmentScan Of(ReadOnlySpan<byte> bytes, SegmentHeader header, int from)
     {
         var last = header.FirstSequenceNr - 1;
         var deletedTo = header.DeletedTo;
         var position = from;
         var lastWriteStart = 0;
+        var isUnfinished = false;
         var index = new List<SegmentIndexEntry>();
         while (TryReadIntact(bytes[position..], header.Ordinal, out var record)
             && (record.Kind == SegmentRecordKind.Deletion || record.SequenceNr == last + 1))
@@ -44,18 +48,16 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
             }
 
             lastWriteStart = record.PositionInBatch == 0 ? position : lastWriteStart;
+            isUnfinished = record.Flags == RecordFlags.AtomicPart;
             position += record.TotalLength;
         }
 
-        if (header.IsReused)
-        {
-            ReusedFile.ClearUnwritten(bytes, header, position);
-        }
-
-        var tail = IsFollowedByLaterWrite(bytes[position..], last, header.Ordinal) ? SegmentTail.FollowedByLaterWrite
-            : TornWrite.IsPossible(bytes, position, last, header.Ordinal) ? SegmentTail.Free
+        var torn = new TornWrite(bytes, header, position);
+        var remains = torn.MeasureRemains();
+        var tail = IsFollowedByLaterWrite(bytes[position..], remains, last, header.Ordinal) ? SegmentTail.FollowedByLaterWrite
+            : !isUnfinished && torn.IsPossible(last, remains) ? SegmentTail.Free
             : SegmentTail.Damaged;
-        return new SegmentScan(last, deletedTo, position, index, tail) { LastWriteStart = lastWriteStart };
+        return new SegmentScan(last, deletedTo, position, index, tail) { LastWriteStart = lastWriteStart, Remains = remains };
     }
 
     /// <summary>Finds the first intact event from an offset on; null if there is none.</summary>
@@ -64,7 +66,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         for (var position = from; position + RecordHeader.Size <= bytes.Length; position++)
         {
             // Test the kind and its padding first, because a checksum at every offset would take quadratic time.
-            if (bytes.Slice(position + 8, 4) is [(byte)SegmentRecordKind.Event, 0, 0, 0]
+            if (bytes.Slice(position + 8, 4) is [(byte)SegmentRecordKind.Event, <= (byte)RecordFlags.AtomicPart, 0, 0]
                 && TryReadIntact(bytes[position..], ordinal, out var record))
             {
                 return new SegmentIndexEntry(record.SequenceNr, position);
@@ -78,11 +80,11 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     /// Returns whether an intact event of a later write follows the last valid record. Each write is synced before the next,
     /// so a crash can tear only the last one. Within that write, records may have reached the disk out of order.
     /// </summary>
-    private static bool IsFollowedByLaterWrite(ReadOnlySpan<byte> bytes, long last, long ordinal)
+    private static bool IsFollowedByLaterWrite(ReadOnlySpan<byte> bytes, int remains, long last, long ordinal)
     {
         // Every event is at least as long as its header, so a higher sequence number is just a byte pattern inside a body.
         var maxSequenceNr = last + 1 + (bytes.Length / RecordHeader.Size);
-        for (var position = 1; position + RecordHeader.Size <= bytes.Length; position++)
+        for (var position = 1; position < remains && position + RecordHeader.Size <= bytes.Length; position++)
         {
             if (bytes[position + 8] == (byte)SegmentRecordKind.Event
                 && RecordHeader.TryRead(bytes[position..], out var record)

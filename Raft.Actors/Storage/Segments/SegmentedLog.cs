@@ -52,6 +52,9 @@ internal sealed class SegmentedLog : IDisposable
     /// <summary>Whether the log was opened despite damage that a snapshot covers.</summary>
     public bool HasSkippedDamage { get; private set; }
 
+    /// <summary>Describes the torn write that opening the log has dropped; null if there was none.</summary>
+    public string? DroppedWrite { get; private set; }
+
     /// <summary>The number of segment files.</summary>
     public int Segments => _segments.Count;
 
@@ -350,10 +353,11 @@ internal sealed class SegmentedLog : IDisposable
             _fileSystem.Delete(unfinished);
         }
 
-        if (_segments.Count > 0)
+        if (_segments is [.., var last])
         {
-            _segments[^1].Recover();
-            _mustRoll |= _segments[^1].Header.IsReused;
+            DroppedWrite = last.Remains > 0 ? $"up to {last.Remains} bytes at byte {last.End} of {last.Path}" : null;
+            last.Recover();
+            _mustRoll |= last.Header.IsReused;
         }
 
         // An erasure may have sealed the segments before the restart.

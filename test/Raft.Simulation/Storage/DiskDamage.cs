@@ -33,16 +33,11 @@ internal sealed class DiskDamage(StorageServer server)
         }
 
         var bytes = _fileSystem.ReadAllBytes(path);
-        byte[] unmasked = [.. bytes];
-        if (Pick(UnmaskParts(unmasked)) is { } part)
+        if (Pick(UnmaskParts([.. bytes])) is { } part)
         {
             var offset = FlipBit(bytes, part.Start, part.End);
-            unmasked[offset] ^= (byte)(bytes[offset] ^ _fileSystem.ReadAllBytes(path)[offset]);
-            if (part.Kind != SegmentRecordKind.Event || !HasEmptySector(unmasked, part))
-            {
-                var name = IsReused(path) ? "bit rot in a reused segment" : "bit rot in a segment";
-                Corrupt(name, path, bytes.AsSpan(offset, 1), offset);
-            }
+            var name = IsReused(path) ? "bit rot in a reused segment" : "bit rot in a segment";
+            Corrupt(name, path, bytes.AsSpan(offset, 1), offset);
         }
     }
 
@@ -84,23 +79,18 @@ internal sealed class DiskDamage(StorageServer server)
             return [];
         }
 
-        List<Part> parts = [new(0, SegmentHeader.LengthFor(header.PersistenceId), Kind: null)];
+        List<Part> parts = [new(0, SegmentHeader.LengthFor(header.PersistenceId))];
         var position = header.RecordsStart;
         while (RecordHeader.TryRead(bytes.AsSpan(position), out var record)
             && record.TotalLength <= bytes.Length - position
             && RecordHeader.IsIntact(bytes.AsSpan(position, record.TotalLength), header.Ordinal))
         {
-            parts.Add(new(position, position + record.TotalLength, record.Kind));
+            parts.Add(new(position, position + record.TotalLength));
             position += record.TotalLength;
         }
 
         return [.. parts];
     }
-
-    // If a damaged record has only zeros in one of its sectors, no reader can distinguish it from a torn write.
-    private static bool HasEmptySector(byte[] bytes, Part part) => Enumerable.Range(part.Start, part.End - part.Start)
-        .GroupBy(static offset => offset / SimulatedFile.SectorBytes)
-        .Any(sector => sector.All(offset => bytes[offset] == 0));
 
     private bool CanDamage(string path) => _fileSystem.FindFile(path) is { IsDurable: true, DamagedAt: null };
 
@@ -123,5 +113,5 @@ internal sealed class DiskDamage(StorageServer server)
     private T? Pick<T>(T[] items)
         where T : class => items.Length == 0 ? null : server.Random.Pick(items[^1], server.Random.Pick<T>(items));
 
-    private sealed record Part(int Start, int End, SegmentRecordKind? Kind);
+    private sealed record Part(int Start, int End);
 }

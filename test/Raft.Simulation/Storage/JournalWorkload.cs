@@ -183,7 +183,15 @@ internal sealed class JournalWorkload(StorageServer server)
     {
         // The journal preallocates no space after a large write.
         var length = server.Random.Chance(0.005) ? 40_000 : server.Random.Next(server.Random.Pick(40, 300, 1500));
-        var data = new EncodedPayload(PayloadFormat.Bytes, server.DrawBytes(length));
+        var bytes = server.DrawBytes(length);
+
+        // A run of zeros looks like a sector that was never written.
+        if (length > 0 && bytes[0] % 4 == 0)
+        {
+            bytes.AsSpan(1).Clear();
+        }
+
+        var data = new EncodedPayload(PayloadFormat.Bytes, bytes);
         return new EntriesAppended([new LogEntry(index, 1, EntryKind.Command, data, default, 0)]);
     }
 

@@ -93,11 +93,7 @@ public sealed class ReusedSegmentTests : IDisposable
 
             FileContent.Replace(Newest, after);
 
-            // As in a new file, a record that has only zeros in one of its sectors may pass for a torn write.
-            if (!HasSectorOfZeros(start, batch))
-            {
-                Assert.True(Record.Exception(() => Open().Dispose()) is InvalidDataException, $"seed {seed}");
-            }
+            Assert.True(Record.Exception(() => Open().Dispose()) is InvalidDataException, $"seed {seed}");
         }
     }
 
@@ -262,10 +258,6 @@ public sealed class ReusedSegmentTests : IDisposable
     private static int BytesOf(byte[][] events) => events.Sum(static body => RecordHeader.Size + body.Length);
 
     private static Span<byte> SectorOf(byte[] file, int sector) => file.AsSpan(sector * Sector, Sector);
-
-    /// <summary>The bodies have no zeros, so only the first byte of a length can be a zero that is alone in a sector.</summary>
-    private static bool HasSectorOfZeros(int start, byte[][] batch) => Enumerable.Range(0, batch.Length)
-        .Any(record => (start + BytesOf(batch[..record])) % Sector == Sector - 1 && batch[record].Length % 256 == 0);
 
     private static void Append(SegmentedLog log, byte[][] events) =>
         log.Append(log.LastSequenceNr + 1, Array.ConvertAll(events, static body => new EventBody(default, body)));
