@@ -123,8 +123,14 @@ public sealed class HttpAccessTests
         Assert.Equal(HttpStatusCode.Unauthorized, await GetStatusCodeAsync(null));
 
         // Clients that never finish the TLS handshake still count toward the connection limit. Kestrel itself would close
-        // them only after 10 s.
-        var idle = await Task.WhenAll(Enumerable.Range(0, 70).Select(_ => fixture.ConnectAsync()));
+        // them only after 10 s. They connect in turn, because the server may reset an early one before a concurrent connect has
+        // seen its success.
+        var idle = new List<Stream>();
+        while (idle.Count < 70)
+        {
+            idle.Add(await fixture.ConnectAsync());
+        }
+
         var ended = await Task.WhenAny(idle.Select(async connection => await connection.ReadAsync(new byte[1])))
             .WaitAsync(TimeSpan.FromSeconds(8));
         Assert.True(ended.IsFaulted || await ended == 0);
