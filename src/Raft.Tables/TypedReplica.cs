@@ -71,6 +71,8 @@ internal sealed class TypedReplica : IReplicaLayer
         return _replica.Settings.Timers.Paused ? null : _timers;
     }
 
+    public long StateBytes => _typed.Rows.Store.Bytes;
+
     public void OnApplied()
     {
         _typed.UpdateHasServed();

@@ -61,11 +61,24 @@ internal sealed class SnapshotCoordinator(
     public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !integrity.DefersRepair;
 
     /// <summary>
-    /// The estimated size of the next snapshot: the newest one, plus the commands since. A checkpoint takes no space.
+    /// The estimated size of the next snapshot: the newest one, plus the commands since. Those may only have overwritten data, so
+    /// the state's own size limits the estimate if it is known. A checkpoint takes no space.
     /// </summary>
-    public long NextSnapshotBytes => machine.Profile.IsDurable || !state.Settings.Snapshots.IsEnabled
-        ? 0
-        : (retained.Newest?.Content.Bytes ?? 0) + _policy.BytesSinceSnapshot;
+    public long NextSnapshotBytes
+    {
+        get
+        {
+            if (machine.Profile.IsDurable || !state.Settings.Snapshots.IsEnabled)
+            {
+                return 0;
+            }
+
+            // A snapshot also holds the upload of a restore, and the sessions, for which the newest one stands.
+            var newest = retained.Newest?.Content.Bytes ?? 0;
+            var limit = machine.Applied is { StateBytes: { } known, IsStaging: false } ? Math.Max(newest, known) : long.MaxValue;
+            return Math.Min(newest + _policy.BytesSinceSnapshot, limit);
+        }
+    }
 
     /// <summary>Whether the log has been full for longer than a burst or a usual snapshot would explain.</summary>
     public bool HasLogStayedFull => _logFullSince is { } since && state.Now - since > state.Settings.MaxLag;

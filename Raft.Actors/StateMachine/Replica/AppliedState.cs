@@ -230,6 +230,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
         ApplyTime = _applyTime,
         LogTime = Sessions.Time,
         IsStaging = Disk is null && Replacement.Bytes > 0,
+        StateBytes = Layer?.StateBytes ?? (Machine as IQuotaReporter)?.Quota?.UsedBytes,
     };
 
     public void CountAsReported(SnapshotDescriptor restored)

@@ -35,6 +35,9 @@ internal interface IReplicaLayer : IDisposable
     /// <summary>Returns the timers that may fire now, or null. Called whenever the state or the leadership has changed.</summary>
     ITimerQueue? RefreshTimers();
 
+    /// <summary>The memory that the applied state takes, in bytes. Its snapshot is no larger.</summary>
+    long StateBytes { get; }
+
     /// <summary>Called when entries were applied or a snapshot was loaded, before any client learns of it.</summary>
     void OnApplied();
 

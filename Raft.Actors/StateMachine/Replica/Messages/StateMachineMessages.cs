@@ -79,6 +79,9 @@ internal readonly record struct ClientQuery(
 /// <param name="Restore">The manual snapshot restore in progress at that index; null if there is none.</param>
 internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 {
+    /// <summary>The size of the state, which its snapshot does not exceed; null if the state machine does not know it.</summary>
+    public long? StateBytes { get; init; }
+
     /// <summary>The total time that the state machine has spent applying commands since it was created.</summary>
     public TimeSpan ApplyTime { get; init; }
 

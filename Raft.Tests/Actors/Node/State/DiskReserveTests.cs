@@ -6,6 +6,8 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Startup;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;
+using Raft.Collections;
+using Raft.Collections.StateMachine;
 using Raft.Hosting.Health;
 using Raft.Settings;
 using Raft.Tests.Infrastructure;
@@ -23,6 +25,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     private readonly ConcurrentDictionary<ServerId, long> _free = [];
     private readonly EarlySnapshotLimiter _limiter = new();
     private bool _hasRule = true;
+    private bool _storesKeys;
     private bool _usesDatabase;
     private bool _isLimited;
 
@@ -44,6 +47,28 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
         await SetFreeAsync(Plenty, [.. Servers]);
         await Apply(leader, "after");
         await AwaitAllApplied("before", "remove", "after");
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(20, true)]
+    public async Task Only_growth_of_the_state_takes_room_for_the_next_snapshot(int keys, bool isRefused)
+    {
+        _storesKeys = true;
+        StartGroup(1);
+        var leader = await Leader();
+        await SetFreeAsync(Reserve + 6000, leader);
+
+        var responses = new List<object>();
+        for (var write = 0; write < 20; write++)
+        {
+            var put = KeyValueCommand.Put(new[] { (byte)('a' + (write % keys)) }, new byte[1000]);
+            responses.Add(await Ask<object>(leader, new Apply(KeyValueCommandCodec.Encode(put))));
+            await ElapseTime(TimeSpan.FromMilliseconds(100));
+        }
+
+        Assert.Equal(isRefused, responses.Exists(static response => response is DiskFull));
+        Assert.Equal(isRefused, (await StatusOf(leader)).Snapshot.Index > 0);
     }
 
     [Fact]
@@ -258,8 +283,11 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
         Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}" },
     };
 
-    protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
-        _hasRule ? new RemovingMachine(new RecordingStateMachine(applied)) : new RecordingStateMachine(applied);
+    protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied)
+    {
+        IStateMachine machine = _storesKeys ? new KeyValueStateMachine() : new RecordingStateMachine(applied);
+        return _hasRule && !_storesKeys ? new RemovingMachine(machine) : machine;
+    }
 
     private protected override RaftEnvironment Customize(RaftEnvironment environment) => environment with
     {
