@@ -26,11 +26,12 @@ internal sealed class DepotReader(DepotRecording recording)
 
         await server.AssertResponsesAsync(facts.Server);
         await server.AssertResponsesAsync(facts.Contents);
-        await AssertPendingWorkCompletesAsync(server, facts.Contents);
+        await AssertMessagesArriveAsync(server, facts.Contents);
+        await AssertTimersFireAsync(server);
         if (provider != "postgres")
         {
-            // This replays the recorded log together with what the current build has added to it.
-            await Poll.UntilPassedAsync(() => server.RunAsync("archive", "verify"));
+            // This replays the recorded base and log with what this build has added. The other groups get a new base instead.
+            await Poll.UntilPassedAsync(() => server.RunAsync("archive", "verify", "--group", "orders"));
         }
 
         await DepotRecorder.TakeSnapshotsAsync(server.Client);
@@ -103,21 +104,27 @@ internal sealed class DepotReader(DepotRecording recording)
         contents["GET /raft/outbox"]!["groups"]![0]!["isCopy"] = true;
         await server.AwaitReadinessAsync();
         await server.AssertResponsesAsync(contents);
-        await AssertPendingWorkCompletesAsync(server, contents);
+        await AssertMessagesArriveAsync(server, contents);
         Assert.Empty(server.Errors);
     }
 
-    /// <summary>Requires the overdue and the parked timers to fire, and each message to arrive with its recorded ID.</summary>
-    private static async Task AssertPendingWorkCompletesAsync(DepotServer server, JsonObject contents)
+    /// <summary>
+    /// Requires an overdue and a parked timer to fire. Restored timers would also wait for the wall clock, which may be behind
+    /// the recording's.
+    /// </summary>
+    private static async Task AssertTimersFireAsync(DepotServer server)
     {
-        foreach (var effects in new[] { "timers", "outbox" })
-        {
-            await server.Client.SendAsync($"POST /raft/{effects}/resume");
-            await server.Client.SendAsync($"POST /raft/{effects}/retry?parked=true");
-        }
-
+        await server.Client.SendAsync("POST /raft/timers/resume");
+        await server.Client.SendAsync("POST /raft/timers/retry?parked=true");
         Assert.Equal(1, (await server.Client.AwaitDeliveryAsync("unshipped")).Shipments);
-        await Poll.UntilAsync(async () => await server.Client.SendAsync("GET /deliveries/audit-a") != "null");
+        await Poll.UntilAsync(async () => await server.Client.SendAsync("GET /deliveries/audit-d") != "null");
+    }
+
+    /// <summary>Requires each pending or parked message to arrive with its recorded ID.</summary>
+    private static async Task AssertMessagesArriveAsync(DepotServer server, JsonObject contents)
+    {
+        await server.Client.SendAsync("POST /raft/outbox/resume");
+        await server.Client.SendAsync("POST /raft/outbox/retry?parked=true");
         var messages = contents["GET /raft/outbox"]!["groups"]![0]!["next"]!.AsArray();
         Assert.NotEmpty(messages);
         foreach (var message in messages)

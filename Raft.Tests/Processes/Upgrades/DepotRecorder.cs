@@ -12,7 +12,8 @@ namespace Raft.Tests.Processes.Upgrades;
 /// </summary>
 internal sealed class DepotRecorder(Release release, DepotRecording recording, ITestOutputHelper output) : IDisposable
 {
-    private readonly HostGroup _group = new(output, release.AsDepot);
+    // A server that replays the recorded log tries these addresses, so they must be ones that nothing else uses.
+    private readonly HostGroup _group = new(output, static number => $"127.31.90.{number}", release.AsDepot);
     private readonly PostgresFixture _postgres = new(allowExternalServer: false);
 
     public async Task RecordAsync()

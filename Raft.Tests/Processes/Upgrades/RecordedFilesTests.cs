@@ -10,18 +10,18 @@ public sealed class RecordedFilesTests
     private const string Hashes = """
         0.3.0/all.raftbackup 563039341a01d5d0079bf70e9ac8553d18c287b81d6a66b117d3c3169bd3666f
         0.3.0/collections.tar.gz 47a1dd1eadc057357e7faa692d1d2ed08ca393722006218ad258a5ad2ab000df
-        0.3.0/depot/archive-compressed.tar.gz 0a67aa3f616455cde391794f22bbd4efb7652b91c5bdf6903cd43a80e9f6c20f
-        0.3.0/depot/archive-encrypted.tar.gz d8a2ad7d78b9ae5e764c2f151c296384e8fd8479f138135b4c3a330e813a4f08
-        0.3.0/depot/compressed.raftbackup b8499971d1b7c1c95b81d62ba497c1eebb83bff684574cfa8ced5af202b173f4
-        0.3.0/depot/encrypted.raftbackup 4fb6172f16f78d60fe189a3fc19e56c1f365398fd742aa3804df7847e1633bb4
-        0.3.0/depot/files.json d9f51864413849ef8187551f67a75aabdade5c3e677d9ca29bdc8afe0cfcfa44
-        0.3.0/depot/files.tar.gz 26fc373fc48a68248752414c3e5e03cdf140ac58d24973bd1dad619749aea560
-        0.3.0/depot/plain.raftbackup 50e8cafad48d9673e3d965d3e7816e3b4cbd9e7f44dc8d7a0840dd66c281caf0
-        0.3.0/depot/postgres.json 6fb8867b09a1b20038f927d87d710309032f734658e25c08fdbde383258ce503
-        0.3.0/depot/postgres.tar.gz 9a54f88210546f07eafae1cfe0e6b01b8fe792e6ff5eeadedf69e2fac9a019e8
-        0.3.0/depot/sqlite.json 7c24fce110bd10d9af650af9b30993ad3749349bb1479b2877580c5c5fc91185
-        0.3.0/depot/sqlite.tar.gz 716efcce93932aa0fc066a7e8e13f702e284a0a5b3d21e09cb8fc81dcc566696
-        0.3.0/depot/tables.jsonl 8d9160e0769f993e1dc0908daeec301a7a72c67d8142b8fa2dc5d2bb89854fce
+        0.3.0/depot/archive-compressed.tar.gz bec822b332a0dd6bbe653d770b33c150fc7e2b99482f52c1d66e96fce73c4b31
+        0.3.0/depot/archive-encrypted.tar.gz d48a3532ec97486a436d0740fdfc183a4a1b20c5d23f0d1fc074889c4cc39373
+        0.3.0/depot/compressed.raftbackup ad0d4ddd42377527fce9b053b6e96c649b6fed62ff996048b171fb0c805dffb1
+        0.3.0/depot/encrypted.raftbackup e486641d5e26b16278cee710f09bf6b1fe6008293cf2d08ae93423ab7c5d06fc
+        0.3.0/depot/files.json fd7183b936df9bd904c3098f9e6acfe08645662b1f4ca4296e412c37b89cb638
+        0.3.0/depot/files.tar.gz d880a9b49482b96e1f32f56a5a2a6d06799a8a6f421305e4ab3f49bb125b9333
+        0.3.0/depot/plain.raftbackup 39d93059cb3558f7cbb1cd84c3025d664dac0a2289f931e9c9e7cd8477240988
+        0.3.0/depot/postgres.json 377cfe09f430c2abfb53ca4141a9d5607649589128011eb517ec720f0766d444
+        0.3.0/depot/postgres.tar.gz 3ce99d411ebc80e3d2523f65d27c78551e2f1954ada152f51f7b2d2bc79afa6f
+        0.3.0/depot/sqlite.json 7a652e1d2997c1875dcf10a3e636b33e4fe83378c8a8b1bd92960a3186ee4182
+        0.3.0/depot/sqlite.tar.gz 2225a053df279cae7076997bdad1a58d788be27320413ce23fecb1def512e5e6
+        0.3.0/depot/tables.jsonl f7e26a4e7db9e619dd4d1f1579f12965897a1a9af122f9f6e437a874f041f87a
         0.3.0/entities.tar.gz 9deff7c26481f85227d0353f865691757a12a0cc5728610805e037bc7a14660b
         0.3.0/facts.json 9230a29eab97f1c4f5574b7932832f413190d8d4acea8aa7d0d0e39539d1eaae
         0.3.0/messages.txt 1d67c918f307b5feffcca027f0b6410d61ce992f5603a4e484b67108f2462ff8
