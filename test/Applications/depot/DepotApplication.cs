@@ -68,6 +68,12 @@ public static class DepotApplication
         app.MapGet("/ledger", async () => $"{(await raft.GetClient("ledger").ReadAsync("")).Result}");
         app.MapGet("/copy", async () => $"{(await raft.GetClient("copy").ReadAsync("")).Result}");
 
+        // Whether this process's own server responds to a read.
+        app.MapGet("/stale", async () =>
+            await raft.GetServer("ledger").Ask<object>(new Read("none", ReadConsistency.Stale), Timeout) is ReadResult
+            || await raft.GetServer("orders").Ask<object>(new Read(new GetOrder("none"), ReadConsistency.Stale), Timeout)
+                is ReadResult);
+
         // Only the leader's process can serve these two. The first sends the rarer requests, and returns an open session.
         app.MapPost("/sessions", async () =>
         {
