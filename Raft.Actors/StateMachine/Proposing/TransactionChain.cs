@@ -206,12 +206,13 @@ internal sealed class TransactionChain(ReplicaContext replica, StateCondition co
             return null;
         }
 
-        // The leader has admitted it by a prediction, which the commands before it have proved wrong.
-        if (_clock.HighResMonotonicClock - proposal.AdmittedAt > proposal.Timeout)
+        // The leader has admitted it by a prediction, which the commands before it have proved wrong. The refusal must arrive
+        // while the caller still waits, or the outcome would be unknown.
+        if (_clock.HighResMonotonicClock - proposal.AdmittedAt > proposal.Timeout * AdmittedProposal.UsableShareOfTimeout)
         {
             Refuse(new Overloaded(_queue.Count, MaxBatchDuration)
             {
-                Reason = "commands wait for their handlers until their callers have given up",
+                Reason = "commands wait too long for their handlers",
                 Cause = OverloadCause.StateMachine,
             });
             return null;

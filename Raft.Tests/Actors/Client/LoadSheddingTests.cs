@@ -42,6 +42,25 @@ public sealed class LoadSheddingTests
         Assert.Equal(ranOfSpike.Order(), ranOfSpike);
     }
 
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Spike_after_cheap_commands_is_refused_as_not_done()
+    {
+        var ran = new ConcurrentQueue<int>();
+        await using var runtime = Start(ran, Timeout);
+        var client = runtime.GetClient("work");
+
+        // These open the client's window, and make the leader take every command for cheap.
+        await Task.WhenAll(Enumerable.Range(1, 3000).Select(
+            number => client.ApplyAsync(new Work(-number) { Pause = -HandlerTime }, TimeSpan.FromMinutes(1))));
+
+        var failures = await Task.WhenAll(
+            Enumerable.Range(0, 1000).Select(number => FindFailureAsync(client.ApplyAsync(new Work(number)))));
+
+        Assert.InRange(failures.Count(static failure => failure is Overloaded { Outcome: RaftOutcome.NotDone }), 700, 1000);
+        Assert.DoesNotContain(ran, number => number >= 0 && failures[number]?.Outcome == RaftOutcome.NotDone);
+    }
+
     [Theory]
     [Trait("Category", LongTest.Category)]
     [InlineData(0)]

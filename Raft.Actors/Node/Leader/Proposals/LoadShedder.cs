@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
+using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 
 namespace Raft.Actors.Node.Leader.Proposals;
@@ -11,9 +12,6 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// </summary>
 internal sealed class LoadShedder(NodeState state, NodeOutput output, BusyMarker busy, ProposalQueue proposals)
 {
-    // The rest of a timeout is left for the commit, the response, and the error of the prediction.
-    private const double UsableShareOfTimeout = 0.75;
-
     // The age of a few commands says more about a passing stall than about the load.
     private const int MinCommandsForAge = 32;
 
@@ -91,7 +89,7 @@ internal sealed class LoadShedder(NodeState state, NodeOutput output, BusyMarker
         // A client retries, so a wrong refusal costs it a moment. For another sender it is a failure, which needs more evidence.
         var isFromClient = proposal is { Session: not null, Timeout: not null };
         var work = isFromClient ? PredictWork(handler.Recent, apply.Recent) : PredictWork(handler.Sustained, apply.Sustained);
-        var limit = (proposal.Timeout ?? DefaultTimeout) * UsableShareOfTimeout;
+        var limit = (proposal.Timeout ?? DefaultTimeout) * AdmittedProposal.UsableShareOfTimeout;
         if (work > limit || (isFromClient && work > MaxClientBacklog && HasUsedItsShare(proposal, work)))
         {
             var perCommand = (handler.Recent + apply.Recent).TotalMilliseconds;

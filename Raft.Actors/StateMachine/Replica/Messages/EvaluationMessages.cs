@@ -23,6 +23,9 @@ internal sealed record AdmittedProposal(
     EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, CommandSession? Session, object? Decoded,
     long Timestamp)
 {
+    /// <summary>How much of its timeout a command may wait. The rest is left for the commit and the response.</summary>
+    public const double UsableShareOfTimeout = 0.75;
+
     /// <summary>The time of the admission, on the monotonic clock.</summary>
     public required TimeSpan AdmittedAt { get; init; }
 
