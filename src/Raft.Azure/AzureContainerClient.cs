@@ -13,9 +13,10 @@ namespace Raft.Azure;
 /// </summary>
 internal sealed class AzureContainerClient(BlobContainerClient container) : IBucketClient
 {
-    // With options, an upload replaces an existing blob.
-    public Task PutAsync(string path, Stream content, CancellationToken cancellationToken) =>
-        container.GetBlockBlobClient(path).UploadAsync(content, new BlobUploadOptions(), cancellationToken);
+    private static BlobRequestConditions IfAbsent => new() { IfNoneMatch = ETag.All };
+
+    public Task<bool> PutAsync(string path, Stream content, CancellationToken cancellationToken) => CreateAsync(container
+        .GetBlockBlobClient(path).UploadAsync(content, new BlobUploadOptions { Conditions = IfAbsent }, cancellationToken));
 
     // Two writers of a blob share its uncommitted blocks, so each needs IDs of its own.
     public Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken) =>
@@ -30,9 +31,10 @@ internal sealed class AzureContainerClient(BlobContainerClient container) : IBuc
         return id;
     }
 
-    public Task CompleteUploadAsync(
+    public Task<bool> CompleteUploadAsync(
         string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken) =>
-        container.GetBlockBlobClient(path).CommitBlockListAsync(tags, new CommitBlockListOptions(), cancellationToken);
+        CreateAsync(container.GetBlockBlobClient(path)
+            .CommitBlockListAsync(tags, new CommitBlockListOptions { Conditions = IfAbsent }, cancellationToken));
 
     public Task AbortUploadAsync(string path, string upload, CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -79,5 +81,19 @@ internal sealed class AzureContainerClient(BlobContainerClient container) : IBuc
 
     public void Dispose()
     {
+    }
+
+    private static async Task<bool> CreateAsync(Task write)
+    {
+        try
+        {
+            await write.ConfigureAwait(false);
+            return true;
+        }
+        catch (RequestFailedException exists) when (exists.ErrorCode
+            is "BlobAlreadyExists" or "ConditionNotMet" or "BlobImmutableDueToPolicy" or "BlobImmutableDueToLegalHold")
+        {
+            return false;
+        }
     }
 }

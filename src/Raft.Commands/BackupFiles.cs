@@ -110,13 +110,13 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
 
         var (folder, key) = SplitObject(url);
         using var store = new EncodedStore(folder.Open(), codec);
-        if ((await store.ListAsync(string.Empty, CancellationToken.None)).Any(other => other.Name == key))
+        T result = default!;
+        if ((await store.ListAsync(string.Empty, CancellationToken.None)).Any(other => other.Name == key)
+            || !await store.PutAsync(key, async output => result = await write(new BackupWriter(output)), CancellationToken.None))
         {
             throw new IOException("that name already exists, and a backup never overwrites anything; choose another name");
         }
 
-        T result = default!;
-        await store.PutAsync(key, async output => result = await write(new BackupWriter(output)), CancellationToken.None);
         return result;
     }
 

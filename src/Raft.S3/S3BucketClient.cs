@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Net;
 using System.Security.Cryptography;
 using Amazon.S3;
 using Amazon.S3.Model;
@@ -12,8 +13,11 @@ namespace Raft.S3;
 /// </summary>
 internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBucketClient
 {
-    public Task PutAsync(string path, Stream content, CancellationToken cancellationToken)
+    private volatile bool _lacksConditions;
+
+    public Task<bool> PutAsync(string path, Stream content, CancellationToken cancellationToken) => CreateAsync(ifNoneMatch =>
     {
+        content.Position = 0;
         var request = new PutObjectRequest
         {
             BucketName = bucket,
@@ -21,9 +25,10 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
             InputStream = content,
             MD5Digest = DigestOf(content),
             UseChunkEncoding = false,
+            IfNoneMatch = ifNoneMatch,
         };
         return client.PutObjectAsync(request, cancellationToken);
-    }
+    });
 
     public async Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken) =>
         (await client.InitiateMultipartUploadAsync(bucket, path, cancellationToken).ConfigureAwait(false)).UploadId;
@@ -45,7 +50,8 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
         return (await client.UploadPartAsync(request, cancellationToken).ConfigureAwait(false)).ETag;
     }
 
-    public Task CompleteUploadAsync(string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken)
+    public Task<bool> CompleteUploadAsync(
+        string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken) => CreateAsync(ifNoneMatch =>
     {
         var request = new CompleteMultipartUploadRequest
         {
@@ -53,9 +59,10 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
             Key = path,
             UploadId = upload,
             PartETags = [.. tags.Select(static (tag, position) => new PartETag(position + 1, tag))],
+            IfNoneMatch = ifNoneMatch,
         };
         return client.CompleteMultipartUploadAsync(request, cancellationToken);
-    }
+    });
 
     public Task AbortUploadAsync(string path, string upload, CancellationToken cancellationToken) =>
         client.AbortMultipartUploadAsync(bucket, path, upload, cancellationToken);
@@ -110,6 +117,28 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
         client.DeleteObjectAsync(bucket, path, cancellationToken);
 
     public void Dispose() => client.Dispose();
+
+    /// <summary>Sends a write with a value for its header If-None-Match, and returns false if the object exists.</summary>
+    private async Task<bool> CreateAsync(Func<string?, Task> send)
+    {
+        var ifNoneMatch = _lacksConditions ? null : "*";
+        try
+        {
+            await send(ifNoneMatch).ConfigureAwait(false);
+            return true;
+        }
+        catch (AmazonS3Exception exists) when (exists.StatusCode == HttpStatusCode.PreconditionFailed)
+        {
+            return false;
+        }
+        catch (AmazonS3Exception unknown) when (ifNoneMatch is not null
+            && unknown is { StatusCode: HttpStatusCode.NotImplemented } or { ErrorCode: "NotImplemented" })
+        {
+            // On such a server, only the body's digest keeps a truncated upload out.
+            _lacksConditions = true;
+            return await CreateAsync(send).ConfigureAwait(false);
+        }
+    }
 
     [SuppressMessage("Security", "CA5351", Justification = "A bucket with Object Lock requires this checksum.")]
     private static string DigestOf(Stream content)

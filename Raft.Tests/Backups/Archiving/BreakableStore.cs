@@ -9,8 +9,8 @@ internal sealed class BreakableStore(IObjectStore store, Func<bool> isBroken) : 
 {
     public string Location => store.Location;
 
-    public Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
-        isBroken() ? Task.FromException(CreateFailure()) : store.PutAsync(key, write, cancellationToken);
+    public Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
+        isBroken() ? Task.FromException<bool>(CreateFailure()) : store.PutAsync(key, write, cancellationToken);
 
     public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
         isBroken() ? Task.FromException<Stream>(CreateFailure()) : store.OpenAsync(key, cancellationToken);

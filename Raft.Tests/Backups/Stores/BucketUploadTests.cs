@@ -98,7 +98,11 @@ public sealed class BucketUploadTests
 
         public string? Describe(Exception failure) => null;
 
-        public Task PutAsync(string path, Stream content, CancellationToken cancellationToken) => Add($"put {content.Length}");
+        public async Task<bool> PutAsync(string path, Stream content, CancellationToken cancellationToken)
+        {
+            await Add($"put {content.Length}");
+            return true;
+        }
 
         public Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken) => Add("begin");
 
@@ -106,9 +110,12 @@ public sealed class BucketUploadTests
             string path, string upload, int number, Stream content, CancellationToken cancellationToken) =>
             number == FailingPart ? throw new HttpRequestException("lost") : Add($"part {content.Length}");
 
-        public Task CompleteUploadAsync(
-            string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken) =>
-            Add($"complete {tags.Count}");
+        public async Task<bool> CompleteUploadAsync(
+            string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken)
+        {
+            await Add($"complete {tags.Count}");
+            return true;
+        }
 
         public Task AbortUploadAsync(string path, string upload, CancellationToken cancellationToken) => Add($"abort {path}");
 

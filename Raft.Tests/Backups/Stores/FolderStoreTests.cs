@@ -68,6 +68,27 @@ public sealed class FolderStoreTests : IDisposable
         await Assert.ThrowsAnyAsync<IOException>(() => store.PutAsync("object", [1]));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Folder_that_has_vanished_is_not_created_again(bool hasOnlyListed)
+    {
+        using var writer = new FolderStore(Root);
+        using var lister = new FolderStore(Root);
+        await writer.PutAsync("a/first", [1]);
+        await lister.ListAsync("a", default);
+        var store = hasOnlyListed ? lister : writer;
+        Directory.Delete(Root, recursive: true);
+
+        var refused = await Assert.ThrowsAsync<IOException>(() => store.PutAsync("a/second", [2]));
+
+        Assert.Contains($"{Root} has vanished", refused.Message);
+        Assert.False(Directory.Exists(Root));
+        Directory.CreateDirectory(Root);
+        await store.PutAsync("a/second", [2]);
+        Assert.Equal([2], await store.GetAsync("a/second"));
+    }
+
     [UnixFact(SkipReason.FileModes)]
     [UnsupportedOSPlatform("windows")]
     public async Task Files_and_folders_are_private()

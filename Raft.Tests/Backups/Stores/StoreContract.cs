@@ -45,8 +45,8 @@ internal static class StoreContract
             {
                 case 0 or 1:
                     var content = random.Bytes(lengths.TryDequeue(out var edge) ? edge : random.Next(3000));
-                    await store.PutAsync(key, output => WriteInChunksAsync(output, content, random), default);
-                    model[key] = content;
+                    var isCreated = await store.PutAsync(key, output => WriteInChunksAsync(output, content, random), default);
+                    Assert.Equal(model.TryAdd(key, content), isCreated);
                     break;
                 case 2:
                     await FailAsync(store, key, random.Bytes(random.Next(8) == 0 ? boundary + 1 : 10), random.Next(3));
@@ -68,15 +68,21 @@ internal static class StoreContract
         Assert.Empty(await store.ListAsync(string.Empty, default));
     }
 
-    /// <summary>Checks that an object is invisible while it is written, and that writers of one key never mix.</summary>
+    /// <summary>Checks that an object is invisible while it is written, that writers never mix, and that none replaces it.</summary>
     public static async Task CheckAtomicityAsync(IObjectStore store, int length)
     {
         var random = new Random(1);
         var contents = Enumerable.Range(0, 4).Select(_ => random.Bytes(1000)).ToList();
         await store.PutAsync("slow/object", WriteSlowlyAsync, default);
-        await Task.WhenAll(contents.Select(content => Task.Run(() => store.PutAsync("slow/object", content))));
+        await Task.WhenAll(contents.Select(content => Task.Run(() => store.PutAsync("raced/object", content))));
 
-        Assert.Contains(await store.GetAsync("slow/object"), contents);
+        var winner = await store.GetAsync("raced/object");
+        Assert.Contains(winner, contents);
+        foreach (var late in (byte[][])[winner[..10], random.Bytes(length)])
+        {
+            Assert.False(await store.PutAsync("raced/object", output => output.WriteAsync(late).AsTask(), default));
+            Assert.Equal(winner, await store.GetAsync("raced/object"));
+        }
 
         async Task WriteSlowlyAsync(Stream output)
         {

@@ -33,6 +33,8 @@ internal sealed class BaseWriter(ArchivedGroup group, TimelineFolder folder, App
         }
         catch (InvalidDataException damaged)
         {
+            // The next attempt needs another name, because a locked store keeps this object, and no upload replaces it.
+            group.Client.Actor.Tell(new ApplyBarrier(), ActorRefs.Nobody);
             await folder.DeleteAsync(stored, stopping).ConfigureAwait(false);
             throw new IOException($"the store has lost or damaged a base that was just written: {damaged.Message}", damaged);
         }

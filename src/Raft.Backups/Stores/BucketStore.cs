@@ -27,14 +27,14 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
     /// <summary>The most bytes that are written in one request. An upload holds two such parts in memory.</summary>
     public int PartBytes { get; init; } = 10 * 1024 * 1024;
 
-    public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
+    public async Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var upload = new Upload(this, key, PathOf(key), abandoned.Token);
         try
         {
             await write(upload).ConfigureAwait(false);
-            await upload.CompleteAsync().ConfigureAwait(false);
+            return await upload.CompleteAsync().ConfigureAwait(false);
         }
         catch
         {
@@ -244,21 +244,28 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
             }
         }
 
-        public async Task CompleteAsync()
+        public async Task<bool> CompleteAsync()
         {
+            var isCreated = false;
             if (_parts == 0)
             {
-                await SendAsync((client, token) => client.PutAsync(path, _part, token), _part).ConfigureAwait(false);
-                return;
+                await SendAsync(
+                    async (client, token) => isCreated = await client.PutAsync(path, _part, token).ConfigureAwait(false), _part)
+                    .ConfigureAwait(false);
+                return isCreated;
             }
 
             await _sending.ConfigureAwait(false);
             SendPart();
             await _sending.ConfigureAwait(false);
             var timeout = CompletionTimeoutFactor * store.IdleTimeout;
-            await SendAsync((client, token) => client.CompleteUploadAsync(path, _id!, _tags, token), body: null, timeout)
-                .ConfigureAwait(false);
-            await store.AbortAbandonedUploadsAsync(abandoned).ConfigureAwait(false);
+            await SendAsync(
+                async (client, token) =>
+                    isCreated = await client.CompleteUploadAsync(path, _id!, _tags, token).ConfigureAwait(false),
+                body: null,
+                timeout).ConfigureAwait(false);
+            await (isCreated ? store.AbortAbandonedUploadsAsync(abandoned) : AbortAsync()).ConfigureAwait(false);
+            return isCreated;
         }
 
         /// <summary>Discards the parts. If that fails too, the first failure is reported, and a later sweep finds them.</summary>

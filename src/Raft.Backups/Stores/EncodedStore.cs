@@ -5,7 +5,7 @@ internal sealed class EncodedStore(IObjectStore inner, ObjectCodec codec) : IObj
 {
     public string Location => inner.Location;
 
-    public Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
+    public Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
         inner.PutAsync(key, output => codec.EncodeAsync(output, write, cancellationToken), cancellationToken);
 
     public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>

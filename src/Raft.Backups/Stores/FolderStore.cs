@@ -8,7 +8,7 @@ namespace Raft.Backups.Stores;
 /// top, so that what a crash leaves behind is found without a walk through the tree. The folder may be a network share that
 /// hangs, so every call to the file system runs on <see cref="Threads"/>.
 /// </summary>
-/// <param name="root">The folder's full path. It is created by the first write.</param>
+/// <param name="root">The folder's full path. The first write creates it, unless it has existed before.</param>
 internal sealed class FolderStore(string root) : IObjectStore
 {
     private const int MaxMoveAttempts = 10;
@@ -22,21 +22,24 @@ internal sealed class FolderStore(string root) : IObjectStore
     // The folders whose own entries are known to be durable. It is also the lock for creating and removing folders.
     private readonly HashSet<string> _durable = [];
     private long _nextSweep = long.MinValue;
+    private volatile bool _hasExisted;
 
     public string Location => root;
 
     public StoreThreads Threads { get; init; } = StoreThreads.OfProcess;
 
-    public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
+    public async Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
     {
         var path = PathOf(key);
         var isWriting = false;
+        var isCreated = false;
         try
         {
             await Threads.RunAsync(PrepareRoot, cancellationToken).ConfigureAwait(false);
             var stem = Path.Combine(root, Path.GetFileName(path));
-            await PartialFile.WriteAsync(Threads, stem, WriteAsync, partial => Move(partial, path), cancellationToken)
+            await PartialFile.WriteAsync(Threads, stem, WriteAsync, partial => isCreated = Move(partial, path), cancellationToken)
                 .ConfigureAwait(false);
+            return isCreated;
         }
         catch (UnauthorizedAccessException denied) when (!isWriting)
         {
@@ -53,6 +56,7 @@ internal sealed class FolderStore(string root) : IObjectStore
         void PrepareRoot()
         {
             CreateFolder(root);
+            _hasExisted = true;
             DeleteAbandonedFiles();
         }
     }
@@ -139,7 +143,9 @@ internal sealed class FolderStore(string root) : IObjectStore
     {
         try
         {
-            return folder != root && File.Exists(folder) ? [] : new DirectoryInfo(folder).GetFileSystemInfos();
+            var entries = folder != root && File.Exists(folder) ? [] : new DirectoryInfo(folder).GetFileSystemInfos();
+            _hasExisted = true;
+            return entries;
         }
         catch (DirectoryNotFoundException missing)
         {
@@ -156,9 +162,10 @@ internal sealed class FolderStore(string root) : IObjectStore
         }
     }
 
-    private void Move(string partial, string path)
+    private bool Move(string partial, string path)
     {
         var folder = Path.GetDirectoryName(path)!;
+        var isCreated = true;
         for (var attempt = 1; ; attempt++)
         {
             try
@@ -166,9 +173,15 @@ internal sealed class FolderStore(string root) : IObjectStore
                 lock (_durable)
                 {
                     CreateFolder(folder);
-                    File.Move(partial, path, overwrite: true);
+                    File.Move(partial, path, overwrite: false);
                 }
 
+                break;
+            }
+            catch (IOException) when (File.Exists(path))
+            {
+                File.Delete(partial);
+                isCreated = false;
                 break;
             }
             catch (IOException) when (attempt < MaxMoveAttempts && File.Exists(partial))
@@ -178,6 +191,7 @@ internal sealed class FolderStore(string root) : IObjectStore
         }
 
         DurableDirectory.Sync(folder);
+        return isCreated;
     }
 
     /// <summary>Creates a folder and its ancestors. A file is durable only if every entry on its path is.</summary>
@@ -191,6 +205,12 @@ internal sealed class FolderStore(string root) : IObjectStore
             if (exists && (folder.Length <= root.Length || _durable.Contains(folder)))
             {
                 return;
+            }
+
+            // A new folder would be on whatever disk lies below a share that was unmounted.
+            if (folder == root && _hasExisted)
+            {
+                throw new IOException($"the folder {root} has vanished; mount it again, or create it to begin a new archive");
             }
 
             var parent = Path.GetDirectoryName(folder) ?? throw new DirectoryNotFoundException($"{folder} does not exist");

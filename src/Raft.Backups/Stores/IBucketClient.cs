@@ -16,8 +16,8 @@ internal interface IBucketProvider
 /// </summary>
 internal interface IBucketClient : IDisposable
 {
-    /// <summary>Writes an object in one request.</summary>
-    Task PutAsync(string path, Stream content, CancellationToken cancellationToken);
+    /// <summary>Creates an object in one request; returns false, and changes nothing, if it exists.</summary>
+    Task<bool> PutAsync(string path, Stream content, CancellationToken cancellationToken);
 
     /// <summary>Begins to write an object in parts, and returns the upload's ID.</summary>
     Task<string> BeginUploadAsync(string path, CancellationToken cancellationToken);
@@ -25,8 +25,8 @@ internal interface IBucketClient : IDisposable
     /// <summary>Writes a part, whose numbers start at 1, and returns its tag.</summary>
     Task<string> PutPartAsync(string path, string upload, int number, Stream content, CancellationToken cancellationToken);
 
-    /// <summary>Makes the parts with some tags the object's content.</summary>
-    Task CompleteUploadAsync(string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken);
+    /// <summary>Creates an object from the parts with some tags; returns false, and changes nothing, if it exists.</summary>
+    Task<bool> CompleteUploadAsync(string path, string upload, IReadOnlyList<string> tags, CancellationToken cancellationToken);
 
     /// <summary>Discards the parts of an upload.</summary>
     Task AbortUploadAsync(string path, string upload, CancellationToken cancellationToken);

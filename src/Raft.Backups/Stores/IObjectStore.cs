@@ -10,13 +10,15 @@ internal interface IObjectStore : IDisposable
     string Location { get; }
 
     /// <summary>
-    /// Writes an object, or replaces it. It becomes visible only when it is complete and durable. After an exception of the
+    /// Creates an object, unless it exists. It becomes visible only when it is complete and durable. After an exception of the
     /// store it may or may not exist; after an exception of <paramref name="write"/>, which propagates, nothing has changed.
     /// </summary>
+    /// <remarks>An upload that was given up may arrive after its retry, and truncated, so it must replace nothing.</remarks>
     /// <param name="key">The object's key.</param>
     /// <param name="write">Writes the content, of any length, to a stream that cannot seek. It is called at most once.</param>
     /// <param name="cancellationToken">Cancels the write.</param>
-    Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken);
+    /// <returns>False if the object exists, possibly from an earlier attempt of this call.</returns>
+    Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken);
 
     /// <summary>Opens an object as a stream that need not be seekable.</summary>
     /// <exception cref="FileNotFoundException">The object does not exist.</exception>

@@ -389,12 +389,6 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             return service.Divergences.Count > 0;
         }
 
-        // The leader reads each object back once, and does not see what replaces it afterwards (docs/internals/archive.md).
-        if (Cluster.Bucket.DamagedLater.Any(key => Mentions($"{key} in bucket cannot be used")))
-        {
-            return true;
-        }
-
         string[] ofBucket = ["simulated failure"];
         string[] ofRetention = ["no longer", "it does not exist", "does not cover", "no base in a timeline"];
         string[] ofLoss =

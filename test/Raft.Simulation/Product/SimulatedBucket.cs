@@ -11,7 +11,6 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 {
     private readonly Dictionary<string, byte[]> _objects = [];
     private readonly SortedSet<string> _keys = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _intact = [];
     private readonly SeededRandom _random = SeededRandom.Stream(cluster.World.Seed, "bucket");
     private Faults _faults = new(FailureRate: 0, TimeSpan.Zero, OnlyWrites: false);
 
@@ -20,9 +19,6 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 
     /// <summary>The keys of the objects that it has ever truncated.</summary>
     public HashSet<string> Damaged { get; } = [];
-
-    /// <summary>The keys of the objects that were intact, until a late and truncated upload replaced them.</summary>
-    public HashSet<string> DamagedLater { get; } = [];
 
     /// <summary>Whether every upload fails without arriving, as with a read-only credential. Only scripts set this.</summary>
     public bool RefusesWrites { get; set; }
@@ -60,25 +56,11 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     public IObjectStore Connect(Func<bool> isAlive, Action<string> onPut, Action<string> onDelete) =>
         new Connection(this, isAlive) { OnPut = onPut, OnDelete = onDelete };
 
-    private void Store(string key, byte[] content, bool isTruncated)
-    {
-        if (!isTruncated)
-        {
-            _intact.Add(key);
-        }
-        else if (_intact.Remove(key))
-        {
-            DamagedLater.Add(key);
-        }
-
-        _objects[key] = content;
-        _keys.Add(key);
-    }
+    private bool Create(string key, byte[] content) => _objects.TryAdd(key, content) && _keys.Add(key);
 
     private void Remove(string key)
     {
         _objects.Remove(key);
-        _intact.Remove(key);
         _keys.Remove(key);
     }
 
@@ -129,7 +111,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 
         public Action<string>? OnDelete { get; init; }
 
-        public async Task PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
+        public async Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
         {
             if (bucket.RefusesWrites)
             {
@@ -139,9 +121,10 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
             using var content = new MemoryStream();
             await write(content);
             var bytes = bucket.MayTruncate(key, content.ToArray());
-            var isTruncated = bytes.Length < content.Length;
             OnPut?.Invoke(key);
-            await CallAsync(() => bucket.Store(key, bytes, isTruncated), isWrite: true, cancellationToken);
+            var isCreated = false;
+            await CallAsync(() => isCreated = bucket.Create(key, bytes), isWrite: true, cancellationToken);
+            return isCreated;
         }
 
         public async Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
