@@ -21,6 +21,9 @@ internal sealed record EraseDeleted(long Index) : IRaftRequest
 internal sealed record ErasureProgress(string? Pending) : IRaftReply
 {
     public const string AwaitsArchive = "it is waiting until the log archive has the entries that it will delete; see its status";
+
+    /// <summary>Whether it waits for the end of a restore, whose upload may hold deleted data.</summary>
+    [Key(1)] public bool AwaitsRestore { get; init; }
 }
 
 /// <summary>

@@ -57,6 +57,23 @@ public sealed class ArchiveCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Abandoned_restore_is_cancelled_and_then_blocks_no_erasure()
+    {
+        await using var app = await StartAsync();
+        var shelf = await WaitUntilArchivingAsync(app);
+        await shelf.ApplyAsync(new Shelf.Add(Item, 3));
+        var begun = await shelf.RequestAsync<RestoreBegun>(new BeginRestore(100, 7));
+        await shelf.RequestAsync<RestoreBlockAccepted>(new RestoreBlock(begun.RestoreId, 0, new byte[10]));
+
+        Assert.Contains("shelf", await RunAsync("backup", "cancel-restore"));
+
+        Assert.DoesNotContain("shelf", await RunAsync("backup", "cancel-restore"));
+        Assert.Contains("shelf", await RunAsync("replica", "erase"));
+        Assert.Equal(3, await shelf.ReadAsync(new Shelf.Count(Item)));
+        await RefuseAsync("unknown", "backup", "cancel-restore", "--group", "unknown");
+    }
+
+    [Fact]
     public async Task New_cluster_starts_empty_only_when_confirmed_and_lists_its_predecessor()
     {
         await using (var lost = await StartAsync())

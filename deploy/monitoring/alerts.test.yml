@@ -101,6 +101,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="RaftArchiveBehind", group="behind"}', value: 1 }
 
+  - name: One group's archive has lost restore points.
+    interval: 1m
+    input_series:
+      - { series: 'raft_archive_lost{group="emptied", server="n1"}', values: '0 1x9' }
+      - { series: 'raft_archive_lost{group="whole", server="n1"}', values: '0x10' }
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="RaftArchiveLoss", group="emptied"}', value: 1 }
+
   - name: One server's archive stays unhealthy, and another's only after its start.
     interval: 1m
     input_series:

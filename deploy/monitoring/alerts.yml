@@ -177,6 +177,14 @@ groups:
           summary: The loss of all servers would cost group {{ $labels.group }} {{ $value | humanizeDuration }} of writes.
           description: The log archive is behind. 'raftctl status' gives the store's error (docs/operations/backup.md).
 
+      - alert: RaftArchiveLoss
+        expr: max by (cluster, namespace, job, group) (raft_archive_lost) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The log archive of group {{ $labels.group }} has lost restore points.
+          description: Objects in the store were deleted or changed (docs/operations/backup.md, Lost restore points).
+
       # An open timeline of another history, a follower's wrong key and an overdue base do not raise the lag.
       - alert: RaftArchiveUnhealthy
         expr: raft_archive_healthy == 0

@@ -143,6 +143,15 @@ public sealed class BackupClient
         return [.. groups.Select(static group => group.Name)];
     }
 
+    /// <summary>Discards the uploads of restores that are in progress, and returns the names of their groups.</summary>
+    /// <exception cref="BackupException">A group is unknown, or has no leader.</exception>
+    internal async Task<IReadOnlyList<string>> CancelRestoresAsync(BackupOptions options, CancellationToken cancellationToken)
+    {
+        var groups = Select(options);
+        var found = await Task.WhenAll(groups.Select(group => group.CancelRestoreAsync(cancellationToken))).ConfigureAwait(false);
+        return [.. groups.Where((_, position) => found[position]).Select(static group => group.Name)];
+    }
+
     /// <summary>Verifies a backup as it is stored, encoded or not.</summary>
     internal static async Task<BackupManifest> VerifyWithAsync(
         ObjectCodec codec, Stream backup, CancellationToken cancellationToken)
@@ -185,7 +194,7 @@ public sealed class BackupClient
         await ForEachAsync(RaftOutcome.NotDone, static plan => plan.Upload.RenewAsync()).ConfigureAwait(false);
         if (!options.IsDryRun)
         {
-            await ForEachAsync(RaftOutcome.Unknown, static plan => plan.Upload.CompleteAsync(plan.Group.IsForeign))
+            await ForEachAsync(RaftOutcome.Unknown, plan => run.CompleteAsync(plan.Upload, plan.Group.IsForeign))
                 .ConfigureAwait(false);
 
             // A group that has waited for its restore serves only after all groups are replaced.

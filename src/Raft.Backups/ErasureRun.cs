@@ -11,6 +11,9 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(3);
 
+    // Each attempt to discard a restore is a log entry.
+    private static readonly TimeSpan DiscardInterval = TimeSpan.FromSeconds(5);
+
     // The time for which a client may still fetch the result of a command that preceded the erasure.
     private static readonly TimeSpan ResultGracePeriod = TimeSpan.FromSeconds(15);
 
@@ -52,7 +55,8 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
     {
         var startedAt = client.Time.GetTimestamp();
         var areResultsErased = false;
-        while (await StepAsync(client, server, erase).ConfigureAwait(false) is { } pending)
+        var nextDiscard = TimeSpan.Zero;
+        while (await StepAsync(client, server, erase).ConfigureAwait(false) is { Pending: { } pending } progress)
         {
             var elapsed = client.Time.GetElapsedTime(startedAt);
             if (elapsed >= timeout)
@@ -72,25 +76,45 @@ internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellatio
                 await AskAsync<RaftStatus>(client, new WakeArchiver()).ConfigureAwait(false);
             }
 
+            if (progress.AwaitsRestore && elapsed >= nextDiscard)
+            {
+                await DiscardIdleRestoreAsync(client).ConfigureAwait(false);
+                nextDiscard = elapsed + DiscardInterval;
+            }
+
             await Task.Delay(PollInterval, client.Time, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private async Task<string?> StepAsync(RaftClient client, Server server, EraseDeleted erase)
+    /// <summary>Begins a restore and cancels it. Only an idle upload gives way to it, which the log decides.</summary>
+    private async Task DiscardIdleRestoreAsync(RaftClient client)
+    {
+        try
+        {
+            var begun = await AskAsync<RestoreBegun>(client, new BeginRestore(1, 0) { IsDryRun = true }).ConfigureAwait(false);
+            await AskAsync<RestoreCancelled>(client, new CancelRestore(begun.RestoreId)).ConfigureAwait(false);
+        }
+        catch (RaftRequestException refused) when (refused.Failure is RestoreRefused { IsBusy: true })
+        {
+            // Its client may still be at work, so the erasure goes on waiting.
+        }
+    }
+
+    private async Task<ErasureProgress> StepAsync(RaftClient client, Server server, EraseDeleted erase)
     {
         try
         {
             var request = new AddressedRequest(server.Address, erase);
             return await client.Actor.AskRemoteAsync(request, AttemptTimeout, cancellationToken).ConfigureAwait(false) switch
             {
-                ErasureProgress progress => progress.Pending,
+                ErasureProgress progress => progress,
                 InvalidRequest refusal => throw new BackupException($"server {server.Id} refused: {refusal.Reason}"),
-                var other => (other as RaftFailure)?.Message ?? $"{other}",
+                var other => new((other as RaftFailure)?.Message ?? $"{other}"),
             };
         }
         catch (AskTimeoutException)
         {
-            return "it does not respond; start it, or remove it and delete its directory";
+            return new("it does not respond; start it, or remove it and delete its directory");
         }
     }
 

@@ -93,6 +93,29 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
             new DeadlineExceeded(RaftOutcome.Unknown, Attempts: 1, "its leader has committed no change of the configuration"));
     }
 
+    /// <summary>Discards the upload of a restore that is in progress, and returns whether there was one.</summary>
+    /// <exception cref="BackupException">The group has no leader, or does not respond.</exception>
+    public async Task<bool> CancelRestoreAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await RequireOwnLeaderAsync(cancellationToken).ConfigureAwait(false);
+            if (await FindRestoreAsync(cancellationToken).ConfigureAwait(false) is not { } restore)
+            {
+                return false;
+            }
+
+            await Client.RequestAsync<RestoreCancelled>(new CancelRestore(restore.RestoreId), null, cancellationToken)
+                .ConfigureAwait(false);
+            return true;
+        }
+        catch (RaftRequestException failure)
+        {
+            throw new BackupException(
+                $"failed to cancel the restore of group '{name}': {failure.Message}", RaftOutcome.Unknown, failure);
+        }
+    }
+
     /// <summary>Writes the group's part.</summary>
     public Task WriteAsync(BackupRun run) => run.RetryAsync(async attempt =>
     {
@@ -115,6 +138,25 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
 
         await run.CompleteAsync(export, run.Current with { LastOffset = lastOffset }).ConfigureAwait(false);
     });
+
+    private async Task<RestoreStatus?> FindRestoreAsync(CancellationToken cancellationToken)
+    {
+        var time = Client.Time;
+        var leader = await Client.RequestAsync<LeaderVerified>(new VerifyLeader(), null, cancellationToken).ConfigureAwait(false);
+        for (var startedAt = time.GetTimestamp(); time.GetElapsedTime(startedAt) < Client.Settings.Timeout;)
+        {
+            // Any server may respond, and one that is behind may not know of the restore.
+            var status = await Client.RequestAsync<RaftStatus>(new GetStatus(), null, cancellationToken).ConfigureAwait(false);
+            if (status.LastApplied >= leader.CommitIndex)
+            {
+                return status.Restore;
+            }
+
+            await time.DelayAsync(StatusPollInterval, cancellationToken).ConfigureAwait(false);
+        }
+
+        throw new RaftRequestException(new Unavailable($"no server has applied entry {leader.CommitIndex}; see its status"));
+    }
 
     /// <summary>Returns whether a server that has data follows the leader that the client reaches.</summary>
     private async Task<bool> FollowsClientsLeaderAsync(RaftStatus own, CancellationToken cancellationToken)

@@ -68,14 +68,21 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         }
 
         // Trying a state on disk can take longer than an upload may be idle.
-        var preparing = upload.PrepareAsync();
-        while (await Task.WhenAny(preparing, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != preparing)
+        await RenewDuringAsync(upload.PrepareAsync(), except: null).ConfigureAwait(false);
+    }
+
+    /// <summary>Replaces a group's state. That can take minutes, in which an erasure must not take the others for idle.</summary>
+    public Task CompleteAsync(GroupRestore upload, bool isForeign) => RenewDuringAsync(upload.CompleteAsync(isForeign), upload);
+
+    private async Task RenewDuringAsync(Task step, GroupRestore? except)
+    {
+        while (await Task.WhenAny(step, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != step)
         {
             token.ThrowIfCancellationRequested();
-            await RenewAllAsync().ConfigureAwait(false);
+            await RenewAllAsync(except).ConfigureAwait(false);
         }
 
-        await preparing.ConfigureAwait(false);
+        await step.ConfigureAwait(false);
     }
 
     private Task<T> RequestAsync<T>(RaftClient client, IRaftRequest request) =>
@@ -129,9 +136,10 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         }
     }
 
-    private async Task RenewAllAsync()
+    private async Task RenewAllAsync(GroupRestore? except = null)
     {
-        await Task.WhenAll(_uploads.Select(static upload => upload.RenewAsync())).ConfigureAwait(false);
+        await Task.WhenAll(_uploads.Where(upload => upload != except).Select(static upload => upload.RenewAsync()))
+            .ConfigureAwait(false);
         _renewedAt = time.GetTimestamp();
     }
 }

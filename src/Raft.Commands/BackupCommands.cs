@@ -67,7 +67,11 @@ internal static class BackupCommands
             await using var stored = await BackupFiles.OpenSeekableAsync(file, parsed);
             return await RestoreAsync(options, parsed, file, stored, codec, restoring);
         });
-        return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore };
+        var cancel = options.WithRequest(
+            new("cancel-restore", "Discard the upload of a restore that was abandoned, and keep the current state") { groups },
+            parsed => (HttpMethod.Post, "/restore/cancel" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
+            IdleTimeout);
+        return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore, cancel };
     }
 
     /// <summary>Verifies a backup, restores it through a server, prints the outcome and returns the exit code.</summary>

@@ -37,7 +37,8 @@ internal sealed class ProcessArchive
 
                 // A replay that a crash has interrupted has left a copy of the state.
                 ArchiveReplay.DeleteDirectory(DirectoryOf(server.Settings));
-                var archiver = new LogArchiver(group, server.Actor);
+                var recordFile = new ArchiveRecordFile(group, ServerDirectoryOf(server.Settings));
+                var archiver = new LogArchiver(group, server.Actor) { RecordFile = recordFile };
                 server.Metrics!.DescribeArchive = archiver.Describe;
                 Start(archiver, group);
             }
@@ -117,8 +118,10 @@ internal sealed class ProcessArchive
         }
     }
 
-    private string DirectoryOf(RaftSettings server) =>
-        Path.Combine(RaftStorage.DirectoryOf(_settings.Config, server.Group), server.ServerId.Value, "replay");
+    private string ServerDirectoryOf(RaftSettings server) =>
+        Path.Combine(RaftStorage.DirectoryOf(_settings.Config, server.Group), server.ServerId.Value);
+
+    private string DirectoryOf(RaftSettings server) => Path.Combine(ServerDirectoryOf(server), "replay");
 
     private ReplayEnvironment CreateReplayEnvironment(GroupDefinition group, RaftSettings? server) => new(
         feed => ServiceContainer.Create(_settings.Services, services => group.NewMachine!(services, feed)),

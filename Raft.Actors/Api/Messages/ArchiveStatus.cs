@@ -23,6 +23,18 @@ public sealed record ArchiveStatus
     /// <summary>Why this group is not archived, although the process archives others; otherwise null.</summary>
     [Key(2)] public string? NotArchived { get; init; }
 
+    /// <summary>
+    /// The restore points that the archive has last lost other than by its retention; null if it has lost none for one
+    /// <c>raft.backup.interval</c>, and at least an hour. The latest writes may be restorable all the same.
+    /// </summary>
+    [IgnoreMember] public string? Loss => Record?.Loss;
+
+    /// <summary>Why the store still has objects that have expired, as when it refuses deletions; otherwise null.</summary>
+    [Key(11)] public string? RetentionProblem { get; init; }
+
+    /// <summary>What the archive is known to have had; null if nothing is known.</summary>
+    [Key(12)] internal ArchiveRecord? Record { get; init; }
+
     [Key(3)] internal long FromTimestamp { get; init; }
 
     [Key(4)] internal long ToTimestamp { get; init; }
@@ -53,3 +65,17 @@ public sealed record ArchiveStatus
             ? DateTimeOffset.FromUnixTimeMilliseconds(timestamp)
             : null;
 }
+
+/// <summary>What a timeline could restore when it was last seen. Each leader compares the store with its predecessor's.</summary>
+/// <param name="Timeline">The timeline.</param>
+/// <param name="Periods">The indexes that it could restore, in ascending order.</param>
+/// <param name="Damaged">The names of the objects that are listed, but could not be read.</param>
+/// <param name="ExpiredBefore">The index of an intact base before which everything has expired; 0 if none is known.</param>
+/// <param name="Loss">The <see cref="ArchiveStatus.Loss"/>.</param>
+/// <param name="LossLogTime">The log time at which that was noticed, in milliseconds.</param>
+internal sealed record ArchiveRecord(
+    string Timeline, ImmutableArray<IndexRange> Periods, ImmutableArray<string> Damaged, long ExpiredBefore, string? Loss,
+    long LossLogTime);
+
+/// <summary>The log indexes from one up to and including another.</summary>
+internal sealed record IndexRange(long First, long Last);

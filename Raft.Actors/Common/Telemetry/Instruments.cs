@@ -223,6 +223,12 @@ internal static class Instruments
             ? Convert.ToInt32(archive.Problem is null)
             : null);
 
+    public static ObservableGauge<int> ArchiveLost { get; } = Gauge<int>(
+        "raft.archive.lost", null, "1 while the status reports that the log archive has lost restore points, otherwise 0.",
+        static server => server.DescribeArchive?.Invoke() is { NotArchived: null } archive
+            ? Convert.ToInt32(archive.Loss is not null)
+            : null);
+
     public static ObservableGauge<double> ArchivePeriod { get; } = Gauge<double>(
         "raft.archive.period", "s", "The length of the newest period that the log archive can restore without a gap.",
         static server => server.DescribeArchive?.Invoke() is { Lag: not null } archive

@@ -12,7 +12,7 @@ internal sealed class StateEraser(
     {
         if (FindErasureDelay(erase.Index) is { } delay)
         {
-            erase.Client.Tell(new ErasureProgress(delay));
+            erase.Client.Tell(new ErasureProgress(delay) { AwaitsRestore = state.Replacement.Status is not null });
             return;
         }
 
@@ -60,8 +60,8 @@ internal sealed class StateEraser(
 
         if (state.Replacement.Status is not null)
         {
-            return "a restore is in progress. Repeat an interrupted one, or write to the group once it has been idle for "
-                + $"{StateReplacement.ExpiryMilliseconds / 60_000} minutes, which discards it";
+            return "a restore is in progress. Wait for it, or run 'raftctl backup cancel-restore'. An erasure discards one "
+                + $"that has been idle for {StateReplacement.IdleTimeoutMilliseconds / 1000} s";
         }
 
         return state.Sessions.FindRetainer(index) is { } session

@@ -32,6 +32,12 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     /// <summary>Returns a server's store, by its ID; null if all have <see cref="Folder"/>.</summary>
     public Func<string, string>? FolderOf { get; set; }
 
+    /// <inheritdoc cref="BreakableStore.OnOpen"/>
+    public Action<string> OnOpen { get; set; } = static _ => { };
+
+    /// <inheritdoc cref="BreakableStore.IsLocked"/>
+    public Func<string, bool> IsLocked { get; set; } = static _ => false;
+
     /// <summary>Further settings below <c>raft</c>.</summary>
     public string Settings { get; set; } = string.Empty;
 
@@ -217,7 +223,11 @@ internal sealed class ArchivingCluster(int size = 1) : IAsyncDisposable
     private void Configure(RaftBuilder raft, string role, string directory)
     {
         Groups(raft);
-        raft.WrapBackupStore = store => new BreakableStore(store, () => _isStoreBroken);
+        raft.WrapBackupStore = store => new BreakableStore(store, () => _isStoreBroken)
+        {
+            OnOpen = key => OnOpen(key),
+            IsLocked = key => IsLocked(key),
+        };
         var servers = Enumerable.Range(0, size).Select(server => $$"""{ id = n{{server}}, address = "{{AddressOf(server)}}" }""");
         var timeout = ClientTimeout;
         raft.ConfigureClients(client => client with { Timeout = timeout }).AddHocon($$"""

@@ -9,11 +9,20 @@ internal sealed class BreakableStore(IObjectStore store, Func<bool> isBroken) : 
 {
     public string Location => store.Location;
 
+    /// <summary>Receives the key of each object that is opened.</summary>
+    public required Action<string> OnOpen { get; init; }
+
+    /// <summary>Returns whether the deletion of a key is refused.</summary>
+    public required Func<string, bool> IsLocked { get; init; }
+
     public Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
         isBroken() ? Task.FromException<bool>(CreateFailure()) : store.PutAsync(key, write, cancellationToken);
 
-    public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken) =>
-        isBroken() ? Task.FromException<Stream>(CreateFailure()) : store.OpenAsync(key, cancellationToken);
+    public Task<Stream> OpenAsync(string key, CancellationToken cancellationToken)
+    {
+        OnOpen(key);
+        return isBroken() ? Task.FromException<Stream>(CreateFailure()) : store.OpenAsync(key, cancellationToken);
+    }
 
     public Task<ImmutableArray<ListedObject>> ListAsync(string folder, CancellationToken cancellationToken) =>
         isBroken()
@@ -21,7 +30,7 @@ internal sealed class BreakableStore(IObjectStore store, Func<bool> isBroken) : 
             : store.ListAsync(folder, cancellationToken);
 
     public Task DeleteAsync(string key, CancellationToken cancellationToken) =>
-        isBroken() ? Task.FromException(CreateFailure()) : store.DeleteAsync(key, cancellationToken);
+        isBroken() || IsLocked(key) ? Task.FromException(CreateFailure()) : store.DeleteAsync(key, cancellationToken);
 
     public void Dispose() => store.Dispose();
 

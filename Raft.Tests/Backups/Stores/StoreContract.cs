@@ -68,7 +68,7 @@ internal static class StoreContract
         Assert.Empty(await store.ListAsync(string.Empty, default));
     }
 
-    /// <summary>Checks that an object is invisible while it is written, that writers never mix, and that none replaces it.</summary>
+    /// <summary>Checks that an object is invisible while it is written, and is never mixed or replaced.</summary>
     public static async Task CheckAtomicityAsync(IObjectStore store, int length)
     {
         var random = new Random(1);

@@ -19,6 +19,7 @@ public sealed class HttpOriginTests
         { "POST", "/snapshots" },
         { "POST", "/backup" },
         { "POST", "/restore" },
+        { "POST", "/restore/cancel" },
         { "POST", "/entries/7/skip?term=1" },
         { "POST", "/sessions" },
         { "PUT", "/sessions/7" },

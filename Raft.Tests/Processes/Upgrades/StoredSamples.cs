@@ -101,6 +101,9 @@ internal sealed class StoredSamples
             case var _ when IsMatch(name, "journal.db-wal", "journal.db-shm", "snapshots.db-wal", "snapshots.db-shm"):
             case ConfirmedMark.FileName:
                 break;
+            case "archived" or "archived.new":
+                // It is only a hint. A release that does not know it, or cannot read it, starts without it.
+                break;
             case "origin":
                 // The server must recognize the creation times, or it would accept a stale copy.
                 Assert.Throws<RaftConfigurationException>(new DataOrigin(folder, "") { CreationTimeOf = _ => "other" }.Check);

@@ -53,7 +53,9 @@ internal static class ArchiveEndpoints
         status.RestorableTo,
         status.Problem,
         status.NotArchived,
-        Summary = Summarize(status),
+        status.Loss,
+        status.RetentionProblem,
+        Summary = string.Join("; ", new[] { Summarize(status), status.Loss, status.RetentionProblem }.OfType<string>()),
     };
 
     /// <summary>Parses a time. It must have an offset, because operators and servers are in different time zones.</summary>

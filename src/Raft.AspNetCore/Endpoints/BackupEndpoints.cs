@@ -19,7 +19,22 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
         operated.MapPost("/backup", context => resolve(context).WriteAsync(context));
         operated.MapPost("/restore", context => resolve(context).RestoreAsync(context));
+        operated.MapPost("/restore/cancel", context => resolve(context).CancelRestoreAsync(context));
         operated.MapPost("/erase", context => resolve(context).EraseAsync(context));
+    }
+
+    private async Task CancelRestoreAsync(HttpContext context)
+    {
+        var options = new BackupOptions { Groups = Allow(context, "groups").Parameter("groups")?.Split(',') ?? [] };
+        try
+        {
+            var cancelled = await client.CancelRestoresAsync(options, context.RequestAborted);
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Cancelled = cancelled });
+        }
+        catch (BackupException failure)
+        {
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status409Conflict, failure.Message, failure.Outcome);
+        }
     }
 
     private async Task EraseAsync(HttpContext context)

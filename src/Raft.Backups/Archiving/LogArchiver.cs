@@ -33,6 +33,9 @@ internal sealed class LogArchiver
     private volatile bool _isLagKnown;
     private bool _hasFlushed;
 
+    // What this server or its leaders last knew of the archive. While it leads, its maintenance knows better.
+    private volatile ArchiveRecord? _record;
+
     // The timelines for which the group has waited, with their ends when they were first listed. Once it serves, an operator has
     // decided about them. One that has grown since stays open, because the restore may have missed those writes.
     private List<TimelineEnd> _predecessors = [];
@@ -50,6 +53,11 @@ internal sealed class LogArchiver
         const string Unchecked = "the log archive has not been checked since this process started";
         _observed = new(new ArchiveStatus { Lag = TimeSpan.Zero, Problem = Unchecked }, group.Time.GetTimestamp());
     }
+
+    /// <summary>Keeps the record across restarts; null to start without one.</summary>
+    public ArchiveRecordFile? RecordFile { get; init; }
+
+    private ArchiveRecord? Record => _leading?.Maintenance.Record ?? _record;
 
     private TimeProvider Time => _group.Time;
 
@@ -76,16 +84,24 @@ internal sealed class LogArchiver
             problem ??= "this follower has not checked its access to the log archive yet";
         }
 
-        return status with { Lag = _group.HasLog ? lag : null, Problem = problem, DiffersFromLeader = mismatch is not null };
+        return status with
+        {
+            Lag = _group.HasLog ? lag : null,
+            Problem = problem,
+            DiffersFromLeader = mismatch is not null,
+            Record = Record,
+        };
     }
 
     /// <summary>Archives until it is cancelled. It never fails.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
+        _record = RecordFile?.Load();
         while (!stopping.IsCancellationRequested)
         {
             var startedAt = Time.GetTimestamp();
             var pause = await TryStepAsync(stopping).ConfigureAwait(false) - Time.GetElapsedTime(startedAt);
+            RecordFile?.Save(Record, isLast: false);
             if (pause > TimeSpan.Zero)
             {
                 var isWakeable = _observed.Failure is null;
@@ -98,6 +114,8 @@ internal sealed class LogArchiver
         {
             await leading.Maintenance.StopAsync().ConfigureAwait(false);
         }
+
+        RecordFile?.Save(Record, isLast: true);
     }
 
     /// <summary>
@@ -198,8 +216,10 @@ internal sealed class LogArchiver
                 return await ContinueAsync(leading, log, readAt, stopping).ConfigureAwait(false);
             }
 
+            _record = leading.Maintenance.Record;
             _leading = null;
             await leading.Maintenance.StopAsync().ConfigureAwait(false);
+            _record = leading.Maintenance.Record;
             if (isLeading)
             {
                 var isForeign = leading.Maintenance.Coverage.IsForeign;
@@ -254,6 +274,9 @@ internal sealed class LogArchiver
             {
                 _mismatch = null;
                 _observed = new Observation(status, askedAt);
+
+                // A leader that has just started may know less than this server.
+                _record = status.Record is { Periods.IsEmpty: false } or { Loss: not null } ? status.Record : _record;
 
                 // This replaces what was known. A leader that has just started counts the lag from then, and reports a problem.
                 _isLagKnown = status.Problem is null;
@@ -380,7 +403,8 @@ internal sealed class LogArchiver
     {
         var leading = new Leadership(log.Term, writer) { Log = log, WrittenAt = Time.GetTimestamp() };
         leading.Maintenance = new TimelineMaintenance(
-            _group, writer.Folder, _server, log.Term, () => (_group.HasLog ? writer.LastIndex : 0, leading.Log));
+            _group, writer.Folder, _server, log.Term, () => (_group.HasLog ? writer.LastIndex : 0, leading.Log),
+            _record is { } record && Timeline.Parse(record.Timeline).Group == log.Group ? record : null);
         leading.Maintenance.Start(inherited ?? new TimelineCoverage(null, 0));
         _leading = leading;
         _observed = _observed with { Status = DescribeProgress(leading, leading.Maintenance.Coverage) };
@@ -465,6 +489,7 @@ internal sealed class LogArchiver
             FromTimestamp = newest is null ? 0 : coverage.From,
             ToTimestamp = newest is null ? 0 : to ?? _observed.Status.ToTimestamp,
             Failure = coverage.Failure,
+            RetentionProblem = coverage.RetentionProblem,
             Problem = FindProblem(leading.Log, coverage),
         };
     }
@@ -513,6 +538,9 @@ internal sealed class LogArchiver
         if (_observed.Failure is null)
         {
             _group.Log.Warning("Failed to archive the log of {Group}, and keeps trying: {Reason}", _group.Name, failure);
+
+            // The store may have vanished with all that the status offers.
+            _leading?.Maintenance.RequestCheck();
         }
 
         var problem = _isLagKnown ? _observed.Status.Problem : $"the log cannot be archived: {failure}";

@@ -18,7 +18,10 @@ internal sealed class TimelineLostException(bool isForeign)
 /// <param name="folder">The timeline.</param>
 /// <param name="server">The log of this server.</param>
 /// <param name="term">The term that it leads.</param>
-internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, ServerLog server, long term)
+/// <param name="inventory">Receives every listing.</param>
+/// <param name="onLoss">Called as soon as restore points are known to be lost.</param>
+internal sealed class TimelineCheck(
+    ArchivedGroup group, TimelineFolder folder, ServerLog server, long term, TimelineInventory inventory, Action onLoss)
 {
     // This bounds the memory of a check. The next one reads the rest.
     private const int MaxSegmentsPerCheck = 25_000;
@@ -50,15 +53,42 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
     public async Task FindBaseAsync(long written, CancellationToken stopping)
     {
         Base = null;
-        var contents = await folder.ListAsync(stopping).ConfigureAwait(false);
-        var from = contents.Bases.FirstOrDefault()?.Last ?? default;
-        var survey = await SurveyAsync(contents, from, static _ => { }, stopping).ConfigureAwait(false);
-        if (survey.Periods is [.., var period] && period.Last.Index >= written
+        if (await FindPeriodsAsync(stopping).ConfigureAwait(false) is [.., var period] && period.Last.Index >= written
             && await IsIntactAsync(period.Bases[^1], stopping).ConfigureAwait(false))
         {
             Use(period.Bases[^1]);
             PeriodStart = period.First;
         }
+    }
+
+    /// <summary>Lists one of the hours that <see cref="CheckLogAsync"/> skips, and everything if an object is gone.</summary>
+    public async Task CheckOlderLogAsync(long written, CancellationToken stopping)
+    {
+        if (!inventory.IsOutdated && inventory.NextHourBefore(ArchiveNames.HourOf(_recent.Timestamp)) is { } hour)
+        {
+            inventory.Observe(hour, await folder.ListHourAsync(hour, stopping).ConfigureAwait(false));
+        }
+
+        if (!inventory.IsOutdated)
+        {
+            return;
+        }
+
+        var periods = await FindPeriodsAsync(stopping).ConfigureAwait(false);
+        if (Base is not { } current)
+        {
+            return;
+        }
+
+        var own = periods.FirstOrDefault(period => period.Bases.Any(stored => stored.Name == current.Name));
+        if (own is null || own.Last.Index < written)
+        {
+            Forget($"the base {folder.KeyOf(current)} or a segment after it is missing or damaged");
+            return;
+        }
+
+        PeriodStart = own.First.Index > PeriodStart.Index ? own.First : PeriodStart;
+        inventory.Extend(current, written);
     }
 
     /// <summary>Checks the log after the <see cref="Base"/>, and forgets that base if the log does not reach an entry.</summary>
@@ -68,11 +98,12 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
     /// <returns>The listing.</returns>
     public async Task<TimelineContents> CheckLogAsync(long written, bool isFull, CancellationToken stopping)
     {
-        var contents = await folder.ListAsync(stopping).ConfigureAwait(false);
+        inventory.Extend(Base!, written);
+        var contents = await ListAsync(stopping).ConfigureAwait(false);
         var reached = isFull ? Base!.Last : _recent;
         var recent = reached;
         var unread = new List<StoredSegment>();
-        await SurveyAsync(contents, reached, Follow, stopping).ConfigureAwait(false);
+        await SurveyAsync(contents, reached, FollowAsync, stopping).ConfigureAwait(false);
         try
         {
             Base = contents.Bases.FirstOrDefault(stored => stored.Name == Base!.Name)
@@ -87,16 +118,21 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
         }
         catch (InvalidDataException lost)
         {
+            if (unread.Find(segment => segment.Continues(_read.Index)) is { } next)
+            {
+                inventory.Suspect(next.Name);
+            }
+
             Forget(lost.Message);
         }
 
         return contents;
 
-        void Follow(StoredSegment segment)
+        ValueTask FollowAsync(StoredSegment segment)
         {
             if (!segment.Continues(reached.Index))
             {
-                return;
+                return default;
             }
 
             if (ArchiveNames.HourOf(segment.First.Timestamp) != ArchiveNames.HourOf(reached.Timestamp))
@@ -109,6 +145,8 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
             {
                 unread.Add(segment);
             }
+
+            return default;
         }
     }
 
@@ -120,6 +158,7 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
             + "or changes objects in {Store}",
             group.Name, reason, group.Store.Location);
         Base = null;
+        inventory.Interrupt();
     }
 
     public async Task<bool> IsIntactAsync(StoredBase stored, CancellationToken stopping)
@@ -133,7 +172,61 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
         {
             // It stays until it expires, because this server may only lack its key.
             group.Log.Warning("A base in the log archive of {Group} does not count: {Reason}", group.Name, invalid.Message);
+            inventory.Suspect(stored.Name);
             return false;
+        }
+    }
+
+    private async Task<bool> IsIntactAsync(StoredSegment stored, CancellationToken stopping)
+    {
+        try
+        {
+            await folder.ReadAsync(stored, stopping).ConfigureAwait(false);
+            return true;
+        }
+        catch (InvalidDataException)
+        {
+            // The inventory reports the restore points that this costs.
+            return false;
+        }
+    }
+
+    private async Task<TimelineContents> ListAsync(CancellationToken stopping)
+    {
+        var contents = await folder.ListAsync(stopping).ConfigureAwait(false);
+        inventory.Observe(contents);
+        return contents;
+    }
+
+    /// <summary>Lists the whole timeline, reads its suspect objects, and lets the inventory report what is lost.</summary>
+    private async Task<ImmutableArray<Period>> FindPeriodsAsync(CancellationToken stopping)
+    {
+        var contents = await ListAsync(stopping).ConfigureAwait(false);
+        var damaged = new List<string>();
+        foreach (var suspect in contents.Bases.Where(stored => inventory.IsSuspect(stored.Name)))
+        {
+            damaged.AddRange(await IsIntactAsync(suspect, stopping).ConfigureAwait(false) ? [] : [suspect.Name]);
+        }
+
+        var usable = new TimelineSurvey(contents.Bases.RemoveAll(stored => damaged.Contains(stored.Name)));
+        await SurveyAsync(contents, contents.Bases.FirstOrDefault()?.Last ?? default, AddAsync, stopping).ConfigureAwait(false);
+        if (inventory.Reconcile(usable.Periods, damaged))
+        {
+            onLoss();
+        }
+
+        return usable.Periods;
+
+        async ValueTask AddAsync(StoredSegment segment)
+        {
+            if (inventory.IsSuspect(segment.Name) && !await IsIntactAsync(segment, stopping).ConfigureAwait(false))
+            {
+                damaged.Add(segment.Name);
+            }
+            else
+            {
+                usable.Add(segment);
+            }
         }
     }
 
@@ -149,14 +242,19 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
     }
 
     /// <summary>Lists the segments from an entry on, and requires that only this group has written them.</summary>
-    private async Task<TimelineSurvey> SurveyAsync(
-        TimelineContents contents, LogPosition from, Action<StoredSegment> onSegment, CancellationToken stopping)
+    private async Task SurveyAsync(
+        TimelineContents contents, LogPosition from, Func<StoredSegment, ValueTask> onSegment, CancellationToken stopping)
     {
         var survey = new TimelineSurvey(contents.Bases);
-        await foreach (var segment in folder.ListSegmentsAsync(contents, from, stopping).ConfigureAwait(false))
+        foreach (var hour in contents.HoursFrom(from))
         {
-            survey.Add(segment);
-            onSegment(segment);
+            var segments = await folder.ListHourAsync(hour, stopping).ConfigureAwait(false);
+            inventory.Observe(hour, segments);
+            foreach (var segment in segments)
+            {
+                survey.Add(segment);
+                await onSegment(segment).ConfigureAwait(false);
+            }
         }
 
         var origin = survey.ForkIndex is null ? EntryOrigin.Own : (EntryOrigin?)EntryOrigin.Foreign;
@@ -165,8 +263,9 @@ internal sealed class TimelineCheck(ArchivedGroup group, TimelineFolder folder, 
             origin = await server.FindOriginAsync(survey.End, term, stopping).ConfigureAwait(false);
         }
 
-        return origin is EntryOrigin.Own or EntryOrigin.Unknown
-            ? survey
-            : throw new TimelineLostException(isForeign: origin == EntryOrigin.Foreign);
+        if (origin is not (EntryOrigin.Own or EntryOrigin.Unknown))
+        {
+            throw new TimelineLostException(isForeign: origin == EntryOrigin.Foreign);
+        }
     }
 }

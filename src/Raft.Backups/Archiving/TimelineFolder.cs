@@ -8,7 +8,12 @@ namespace Raft.Backups.Archiving;
 /// <param name="ClosedAt">The entries at which the timeline was closed.</param>
 /// <param name="HasEarlierFormat">Whether a release with another layout has written it.</param>
 internal sealed record TimelineContents(
-    ImmutableArray<StoredBase> Bases, ImmutableArray<string> Hours, ImmutableArray<LogPosition> ClosedAt, bool HasEarlierFormat);
+    ImmutableArray<StoredBase> Bases, ImmutableArray<string> Hours, ImmutableArray<LogPosition> ClosedAt, bool HasEarlierFormat)
+{
+    /// <summary>Returns the folders that may have an entry or a later one.</summary>
+    public IEnumerable<string> HoursFrom(LogPosition from) =>
+        Hours.Where(hour => string.CompareOrdinal(hour, ArchiveNames.HourOf(from.Timestamp)) >= 0);
+}
 
 /// <summary>A timeline that has objects.</summary>
 /// <param name="Folder">The timeline.</param>
@@ -86,10 +91,19 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
     public IAsyncEnumerable<StoredSegment> ListAheadAsync(
         TimelineContents contents, LogPosition from, int hoursAtOnce, CancellationToken cancellationToken)
     {
-        var firstHour = ArchiveNames.HourOf(from.Timestamp);
-        var hours = contents.Hours.Where(hour => string.CompareOrdinal(hour, firstHour) >= 0).ToAsyncEnumerable();
+        var hours = contents.HoursFrom(from).ToAsyncEnumerable();
         return new ReadAhead(hoursAtOnce).RunAsync(hours, hour => ListHourAsync(hour, cancellationToken), static _ => 0)
             .SelectMany(static segments => segments);
+    }
+
+    public async Task<List<StoredSegment>> ListHourAsync(string hour, CancellationToken cancellationToken)
+    {
+        var listed = await store.ListAsync($"{Key}/{hour}", cancellationToken).ConfigureAwait(false);
+        var segments = from item in listed
+                       let stored = StoredSegment.TryParse(item.Name)
+                       where stored is not null && ArchiveNames.HourOf(stored.First.Timestamp) == hour
+                       select stored with { Bytes = item.Bytes };
+        return [.. segments];
     }
 
     /// <summary>Finds the last entry; null if the timeline has no objects.</summary>
@@ -216,16 +230,6 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
             var reason = failure is FileNotFoundException ? "it does not exist" : failure.Message.TrimEnd('.');
             throw new InvalidDataException($"{key} in {store.Location} cannot be used: {reason}", failure);
         }
-    }
-
-    private async Task<List<StoredSegment>> ListHourAsync(string hour, CancellationToken cancellationToken)
-    {
-        var listed = await store.ListAsync($"{Key}/{hour}", cancellationToken).ConfigureAwait(false);
-        var segments = from item in listed
-                       let stored = StoredSegment.TryParse(item.Name)
-                       where stored is not null && ArchiveNames.HourOf(stored.First.Timestamp) == hour
-                       select stored with { Bytes = item.Bytes };
-        return [.. segments];
     }
 
     private sealed class CountingStream(Stream inner, Action<long> onRead) : SequentialStream

@@ -11,6 +11,9 @@ internal sealed record TimelineCoverage(StoredBase? Base, long From)
     /// <summary>Why the last round of the maintenance has failed; null if it has not.</summary>
     public string? Failure { get; init; }
 
+    /// <inheritdoc cref="ArchiveStatus.RetentionProblem"/>
+    public string? RetentionProblem { get; init; }
+
     /// <summary>The group's other timelines that are open; null if they have not been listed yet.</summary>
     public ImmutableArray<TimelineEnd>? Rivals { get; init; }
 
@@ -27,8 +30,10 @@ internal sealed record TimelineCoverage(StoredBase? Base, long From)
 /// <param name="server">The log of this server.</param>
 /// <param name="term">The term that it leads.</param>
 /// <param name="getProgress">Returns the last index that the segments must reach, and the log as last seen.</param>
+/// <param name="previous">What earlier leaders knew of their timeline, which may be another; null if nothing.</param>
 internal sealed class TimelineMaintenance(
-    ArchivedGroup group, TimelineFolder folder, ServerLog server, long term, Func<(long Written, AppliedEntries Log)> getProgress)
+    ArchivedGroup group, TimelineFolder folder, ServerLog server, long term, Func<(long Written, AppliedEntries Log)> getProgress,
+    ArchiveRecord? previous)
 {
     // A replay of this much log takes seconds. Beyond it, a base is due once the log is twice as large as the last base.
     private const long MinBytesBetweenBases = 256 * 1024 * 1024;
@@ -41,7 +46,16 @@ internal sealed class TimelineMaintenance(
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly TimelineCheck _check = new(group, folder, server, term);
+    private readonly TimelineInventory _inventory = new(
+        group,
+        previous?.Timeline == folder.Timeline.Name
+            ? previous
+            : new(folder.Timeline.Name, [], [], ExpiredBefore: 0, previous?.Loss, previous?.LossLogTime ?? 0),
+        () => getProgress().Log.LogTime);
+
+    // The other timelines that had objects when they were last seen.
+    private readonly HashSet<string> _others =
+        previous is { Periods.IsEmpty: false } && previous.Timeline != folder.Timeline.Name ? [previous.Timeline] : [];
 
     // For each other timeline, the number of checks in a row that have not found it open.
     private readonly Dictionary<string, int> _closedChecks = [];
@@ -50,8 +64,18 @@ internal sealed class TimelineMaintenance(
     private (long At, long Written, long WakeRequests) _checked;
     private long _checks;
     private bool _isPruneDue = true;
+    private volatile bool _isCheckRequested;
 
     public TimelineCoverage Coverage => _coverage;
+
+    public ArchiveRecord Record => _inventory.Describe(getProgress().Written);
+
+    // The status offers nothing until the check has found out what remains.
+    private TimelineCheck Check => field ??= new(
+        group, folder, server, term, _inventory, onLoss: () => _coverage = _coverage with { Base = null });
+
+    /// <summary>Starts a check without waiting for its interval.</summary>
+    public void RequestCheck() => _isCheckRequested = true;
 
     /// <param name="inherited">What the previous leader knew. It holds until this leader has checked it.</param>
     public void Start(TimelineCoverage inherited)
@@ -123,11 +147,14 @@ internal sealed class TimelineMaintenance(
     private async Task MaintainIfDueAsync(CancellationToken stopping)
     {
         var (written, log) = getProgress();
-        var isUrgent = _coverage.Failure is not null || log.WakeRequests != _checked.WakeRequests || IsBaseDue(log);
+        var isUrgent = _coverage.Failure is not null || log.WakeRequests != _checked.WakeRequests || IsBaseDue(log)
+            || _isCheckRequested || _inventory.IsOutdated;
         if (!isUrgent && group.Time.GetElapsedTime(_checked.At) < group.Settings.CheckInterval)
         {
             return;
         }
+
+        _isCheckRequested = false;
 
         // An idle group has written one empty entry at most, and should send few requests.
         var isFull = ++_checks % ChecksPerFullCheck == 0;
@@ -154,35 +181,41 @@ internal sealed class TimelineMaintenance(
         _coverage = _coverage with { Failure = null };
         if (_isPruneDue && _coverage.Rivals is [])
         {
-            await PruneAsync(stopping).ConfigureAwait(false);
+            await TryPruneAsync(stopping).ConfigureAwait(false);
         }
 
         _checked = (startedAt, written, log.WakeRequests);
     }
 
-    private void Publish() => _coverage = _coverage with { Base = _check.Base, From = _check.PeriodStart.UnixMilliseconds };
+    private void Publish() => _coverage = _coverage with { Base = Check.Base, From = Check.PeriodStart.UnixMilliseconds };
 
-    private bool IsBaseDue(AppliedEntries log) => _check.Base is not { } newest
+    private bool IsBaseDue(AppliedEntries log) => Check.Base is not { } newest
         || newest.Build != log.Build
         || newest.Last.Index <= log.BaseRequest.BaseAfter
         || log.LogTime - newest.LogTime >= group.Settings.BaseInterval.TotalMilliseconds
-        || _check.BytesSinceBase > Math.Max(MinBytesBetweenBases, 2 * newest.Bytes);
+        || Check.BytesSinceBase > Math.Max(MinBytesBetweenBases, 2 * newest.Bytes);
 
     private async Task CheckOwnTimelineAsync(long written, AppliedEntries log, bool isFull, CancellationToken stopping)
     {
-        var isRepairDue = log.BaseRequest.IsRepair && _check.Base?.Last.Index <= log.BaseRequest.BaseAfter;
-        if (_check.Base is null || isRepairDue)
+        var isRepairDue = log.BaseRequest.IsRepair && Check.Base?.Last.Index <= log.BaseRequest.BaseAfter;
+        if (Check.Base is null || isRepairDue)
         {
-            await _check.FindBaseAsync(written, stopping).ConfigureAwait(false);
+            await Check.FindBaseAsync(written, stopping).ConfigureAwait(false);
         }
 
         // Later checks begin at the new base, so this one must miss no entry of another history before it.
-        if (_check.Base is not null)
+        if (Check.Base is not null)
         {
-            await _check.CheckLogAsync(written, isFull || IsBaseDue(log), stopping).ConfigureAwait(false);
+            await Check.CheckLogAsync(written, isFull || IsBaseDue(log), stopping).ConfigureAwait(false);
         }
 
-        if (_check.Base is null)
+        if (Check.Base is null)
+        {
+            Publish();
+        }
+
+        await Check.CheckOlderLogAsync(written, stopping).ConfigureAwait(false);
+        if (Check.Base is null || _coverage.Base is null)
         {
             Publish();
         }
@@ -191,11 +224,11 @@ internal sealed class TimelineMaintenance(
     private async Task WriteBaseAsync(CancellationToken stopping)
     {
         // After a gap, the older objects may be another cluster's. Its next segment will show that.
-        var followsGap = _check.Base is null;
-        _check.Use(await new BaseWriter(group, folder, getProgress().Log).WriteAsync(stopping).ConfigureAwait(false));
+        var followsGap = Check.Base is null;
+        Check.Use(await new BaseWriter(group, folder, getProgress().Log).WriteAsync(stopping).ConfigureAwait(false));
         _isPruneDue = !followsGap;
-        await _check.CheckLogAsync(getProgress().Written, isFull: true, stopping).ConfigureAwait(false);
-        if (_check.Base is null)
+        await Check.CheckLogAsync(getProgress().Written, isFull: true, stopping).ConfigureAwait(false);
+        if (Check.Base is null)
         {
             Publish();
             throw new IOException($"{group.Store.Location} has lost or damaged objects that were just written to it");
@@ -207,15 +240,23 @@ internal sealed class TimelineMaintenance(
     {
         var timelines = await group.ListTimelinesAsync(stopping).ConfigureAwait(false);
         var rivals = new List<TimelineEnd>();
+        var gone = _others.Except(timelines.Select(static listed => listed.Timeline.Name)).ToHashSet();
         foreach (var other in timelines.Where(candidate => candidate.Timeline != folder.Timeline))
         {
             var closedChecks = _closedChecks.GetValueOrDefault(other.Timeline.Name);
             if (includesClosed || closedChecks < ChecksOfClosedTimeline)
             {
-                var open = await other.FindEndAsync(stopping).ConfigureAwait(false) is { IsOpen: true } end ? end : null;
+                var end = await other.FindEndAsync(stopping).ConfigureAwait(false);
+                _ = end is null ? gone.Add(other.Timeline.Name) : _others.Add(other.Timeline.Name);
+                var open = end is { IsOpen: true } ? end : null;
                 _closedChecks[other.Timeline.Name] = open is null ? closedChecks + 1 : 0;
                 rivals.AddRange(open is null ? [] : [open]);
             }
+        }
+
+        foreach (var name in gone.Where(_others.Remove))
+        {
+            _inventory.Report($"all of timeline {name}, whose objects are missing");
         }
 
         if (rivals.Exists(rival => !(_coverage.Rivals ?? []).Any(known => known.Timeline == rival.Timeline)))
@@ -234,9 +275,31 @@ internal sealed class TimelineMaintenance(
     private void Reopen()
     {
         group.Client.Actor.Tell(new ApplyBarrier(), ActorRefs.Nobody);
-        if (!group.HasLog && _check.Base is { } newest)
+        if (!group.HasLog && Check.Base is { } newest)
         {
             group.Client.Actor.Tell(new WakeArchiver(newest.Last.Index), ActorRefs.Nobody);
+        }
+    }
+
+    /// <summary>Prunes once. A store that keeps objects loses no write, so a failure waits for the next base.</summary>
+    private async Task TryPruneAsync(CancellationToken stopping)
+    {
+        try
+        {
+            await PruneAsync(stopping).ConfigureAwait(false);
+            _coverage = _coverage with { RetentionProblem = null };
+        }
+        catch (IOException failure)
+        {
+            if (_coverage.RetentionProblem is null)
+            {
+                group.Log.Warning(
+                    "Failed to delete expired objects from the log archive of {Group}, and tries again after each base: {Reason}",
+                    group.Name, failure.Message);
+            }
+
+            _isPruneDue = false;
+            _coverage = _coverage with { RetentionProblem = $"expired objects are kept: {failure.Message}" };
         }
     }
 
@@ -244,9 +307,12 @@ internal sealed class TimelineMaintenance(
     private async Task PruneAsync(CancellationToken stopping)
     {
         var listed = await folder.ListAsync(stopping).ConfigureAwait(false);
-        var bases = listed.Bases.RemoveAll(stored => stored.Last.Index > _check.Base!.Last.Index);
+        var bases = listed.Bases.RemoveAll(stored => stored.Last.Index > Check.Base!.Last.Index);
         var expired = BaseRetention.CountExpired(bases, group.Settings);
-        while (expired > 0 && !await _check.IsIntactAsync(bases[expired], stopping).ConfigureAwait(false))
+
+        // A store that refuses deletions presents the same base again, and one read of it is enough.
+        while (expired > 0 && bases[expired].Last.Index != _inventory.ExpiredBefore
+            && !await Check.IsIntactAsync(bases[expired], stopping).ConfigureAwait(false))
         {
             expired--;
         }
@@ -255,15 +321,16 @@ internal sealed class TimelineMaintenance(
         {
             // Reading that base may have taken minutes. While a copy of the cluster is at work, either may be the original.
             await CheckTimelinesAsync(includesClosed: true, stopping).ConfigureAwait(false);
-            var contents = await _check.CheckLogAsync(getProgress().Written, isFull: true, stopping).ConfigureAwait(false);
+            var contents = await Check.CheckLogAsync(getProgress().Written, isFull: true, stopping).ConfigureAwait(false);
             var oldest = bases[expired].Moment;
-            if (_check.Base is null || _coverage.Rivals is not [])
+            if (Check.Base is null || _coverage.Rivals is not [])
             {
                 Publish();
                 return;
             }
 
-            _check.PeriodStart = _check.PeriodStart.Index < oldest.Index ? oldest : _check.PeriodStart;
+            Check.PeriodStart = Check.PeriodStart.Index < oldest.Index ? oldest : Check.PeriodStart;
+            _inventory.Expire(oldest.Index);
             Publish();
             await BaseRetention.DeleteBeforeAsync(folder, contents, oldest.Index, stopping).ConfigureAwait(false);
         }

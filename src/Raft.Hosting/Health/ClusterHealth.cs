@@ -37,7 +37,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 return Degraded;
             }
 
-            return FailedCheck is null && ArchiveMismatch is null ? Healthy : Warning;
+            return FailedCheck is null && ArchiveMismatch is null && ArchiveLoss is null ? Healthy : Warning;
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
             var cause = Troubled?.RemoteQuarantine is { } quarantine ? $"{quarantine}." : null;
-            string?[] sentences = [verdict, cause, .. Backfills, ArchiveMismatch, FailedCheck];
+            string?[] sentences = [verdict, cause, .. Backfills, ArchiveMismatch, ArchiveLoss, FailedCheck];
             return string.Join(' ', sentences.OfType<string>());
         }
     }
@@ -62,6 +62,10 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         let problem = FindArchiveMismatch(groupHealth.Leader?.Archive, member.Status)
         where problem is not null
         select $"But in {groupHealth.Name}, {member.Server.Id} reports that {problem}.").FirstOrDefault();
+
+    /// <summary>A sentence about lost restore points; null if there is none. They fail no health check.</summary>
+    private string? ArchiveLoss => Groups.Where(static group => group.Leader?.Archive?.Loss is not null)
+        .Select(static group => $"But in {group.Name}, {group.Leader!.Archive!.Loss}.").FirstOrDefault();
 
     /// <summary>A sentence about each task that runs on the leaders' data.</summary>
     private IEnumerable<string> Backfills => Groups.SelectMany(static group => group.Leader?.DataProgress ?? [])

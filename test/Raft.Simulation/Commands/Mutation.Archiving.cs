@@ -4,6 +4,7 @@ namespace Raft.Simulation.Commands;
 internal sealed partial record Mutation
 {
     private const string LogArchiver = "Backups/Archiving/LogArchiver.cs";
+    private const string Inventory = "Backups/Archiving/TimelineInventory.cs";
     private const string Retention = "Backups/Archiving/BaseRetention.cs";
 
     private static IEnumerable<Mutation> Archiving =>
@@ -34,6 +35,7 @@ internal sealed partial record Mutation
             "if (open is [var only])", "if (open is [.., var only])", "archived loss"),
         ForArchive("a damaged segment is not noticed", "Backups/Archiving/TimelineCheck.cs",
             "await ReadAsync(unread, stopping).ConfigureAwait(false);", "_read = reached;", "bad bucket"),
+        ForArchive("lost restore points are not reported", Inventory, "if (!lost.IsEmpty)", "if (lost.Length < 0)"),
         ForArchive("a replay goes beyond its index", "Backups/Archiving/ArchivedLog.cs", "lastIndex + 1 - ", "lastIndex + 2 - "),
         ForArchive("a replay applies a skipped command", "Backups/Archiving/ArchiveReplay.cs",
             "entries, plan.Skips, expected", "entries, [], expected", "ledger,skip"),

@@ -163,6 +163,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await slowness.CheckLeaderAsync();
             await RequireAsync(bound, FindUnhealthy);
             await slowness.CheckDisksAsync(SlowDisks.DrawSyncTimes(_random, cluster.Servers, SlownessRules.MaxSyncTime));
+            await (Services[0].Archiving?.CheckLossAsync() ?? Task.CompletedTask);
         }
         else
         {

@@ -29,6 +29,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     private bool _isClosing;
     private bool _mustWait;
     private bool _isRestoringLoss;
+    private bool _hasDeletedObject;
 
     public ArchiveRules Rules => field ??= new ArchiveRules(service, Settings);
 
@@ -154,6 +155,39 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
     }
 
+    /// <summary>Deletes an object behind the leader's back. It must report the restore points that this costs.</summary>
+    public async Task CheckLossAsync()
+    {
+        // The retention would delete too, and a copy's timeline is not the leader's.
+        if (HasHadCopy || Settings.BaseInterval < TimeSpan.FromMinutes(1) || CurrentHistory is not { } history
+            || LeadersStatus() is not { Problem: null, Loss: null, Timeline: { } timeline, Record: { } offered })
+        {
+            return;
+        }
+
+        _hasDeletedObject = true;
+        var folder = $"archive/{service.Name}/{timeline}/";
+        var keys = Cluster.Bucket.Keys.Where(key => key.StartsWith(folder, StringComparison.Ordinal));
+        var deleted = SeededRandom.Stream(Cluster.World.Seed, "archive loss").Pick<string>([.. keys]);
+        await Cluster.Bucket.Truth.DeleteAsync(deleted, default);
+        var periods = await ListPeriodsAsync(history);
+        if (offered.Periods.SelectMany(static range => Enumerable.Range((int)range.First, (int)(range.Last - range.First + 1)))
+            .All(index => periods.Exists(one => one.Period.Contains(index))))
+        {
+            return;
+        }
+
+        Cluster.Coverage.Add("archived object lost");
+        await Cluster.UntilAsync(() => LeadersStatus()?.Loss is not null, (3 * Settings.IdleInterval) + TimeSpan.FromSeconds(30));
+        if (LeadersStatus()?.Loss is null)
+        {
+            Cluster.Report($"the archive has not reported lost restore points; {deleted}");
+        }
+    }
+
+    private ArchiveStatus? LeadersStatus() =>
+        service.Group.Leader is { } leader ? _processes[leader.Id].Archiver?.Describe() : null;
+
     private string? FindWrongTimeline(ArchiveStatus status) =>
         status.Timeline is { } name && History.Of(Timeline.Parse(name)) != CurrentHistory
             ? $"it is written to {name}, which is the timeline of another history"
@@ -201,8 +235,13 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
                 _applied.Add((Cluster.Now, History.Of(leader), leader.LastApplied));
             }
 
-            if (round % 5 == 0)
+            if (round % 5 == 0 && !_hasDeletedObject)
             {
+                if (Cluster.Bucket.Damaged.Count == 0 && !HasHadCopy && LeadersStatus()?.Loss is { } loss)
+                {
+                    Cluster.Report($"false alarm: the archive reports a loss, although only the retention has deleted; {loss}");
+                }
+
                 await CheckLagAsync(History.Of(leader));
             }
         }

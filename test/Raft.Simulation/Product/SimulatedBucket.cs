@@ -17,6 +17,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     /// <summary>The objects as they are, at once and without faults.</summary>
     public IObjectStore Truth => new Connection(this, isAlive: null);
 
+    public IEnumerable<string> Keys => _keys;
+
     /// <summary>The keys of the objects that it has ever truncated.</summary>
     public HashSet<string> Damaged { get; } = [];
 

@@ -248,6 +248,11 @@ internal static class Samples
                 Lag = TimeSpan.FromSeconds(2), Problem = "slow", FromTimestamp = 5, ToTimestamp = 9, LastIndex = 7,
             },
         }),
+        ("RaftStatus/loss", new RaftStatus(
+            "bank", new ServerId("n2"), RaftRole.Follower, 300, default, default, null, 0, 0, 0, 0, 0, 0, Servers, 0, null, [])
+        {
+            Archive = new() { RetentionProblem = "kept", Record = new("7-0-0", [new(5, 131)], ["a.log"], 5, "lost", 9) },
+        }),
         ("ReadExport", new ReadExport(7, 65_536)),
         ("ExportChunk", new ExportChunk(131, 2, Bytes("chunk"), 0xFEDCBA98, IsLast: true) { StateMachine = "Bank" }),
         ("ReadChanges", new ReadChanges(131, Bytes("user/")) { Wait = TimeSpan.FromSeconds(1) }),
@@ -415,6 +420,7 @@ internal static class Samples
         ("EraseDeleted", new EraseDeleted(131) { Server = new ServerId("n2"), Group = new GroupIdentity(7) }),
         ("EraseResults", new EraseResults(131)),
         ("ErasureProgress", new ErasureProgress("a snapshot")),
+        ("ErasureProgress/restore", new ErasureProgress("a restore") { AwaitsRestore = true }),
         ("WitnessReport", new WitnessReport(new JournalIdentity(9), true, false) { Hash = new StateHash(1, 2) }),
         ("FinishUpgrade", new FinishUpgrade()),
         ("RaftStatus/upgrade", CheckedStatus() with
