@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Stored;
+using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
 
@@ -25,6 +26,22 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
     /// <summary>Returns the level that a server supports from its next start on.</summary>
     public int LevelOf(ServerId server) =>
         _installed.GetValueOrDefault(server, cluster.Plan.IsUpgraded ? Previous : GroupLevel.Newest);
+
+    /// <summary>Sometimes lets the groups begin in the middle of a deploy, when one voter has yet to be upgraded.</summary>
+    public void DrawFirstReleases()
+    {
+        var random = SeededRandom.Stream(cluster.World.Seed, "first releases");
+        if (!cluster.Plan.IsUpgraded || !random.Chance(0.2))
+        {
+            return;
+        }
+
+        var last = cluster.Members[random.Next(cluster.Members.Count)];
+        foreach (var server in cluster.Members.Where(server => server != last))
+        {
+            _installed[server] = GroupLevel.Newest;
+        }
+    }
 
     public void Start()
     {

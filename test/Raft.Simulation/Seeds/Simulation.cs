@@ -301,6 +301,7 @@ internal static class Simulation
     private static SimulationResult RunProduct(ulong seed, SimulationOptions options)
     {
         var cluster = new SimulatedCluster(ClusterPlan.Draw(seed), options.VariantOf(seed), new Trace(options.KeepsText));
+        cluster.Library.DrawFirstReleases();
         new ClusterRun(cluster).Run(options.ScheduleOf(seed), options.Until ?? options.Duration, options.RecoveryTime);
         var world = cluster.World;
         var counts = cluster.Coverage.Counts;
