@@ -11,7 +11,7 @@ internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy mac
 
     private readonly BusyMarker _busy = machine.Shared.Busy;
 
-    /// <summary>Describes a state machine that has work to do, but makes no progress; otherwise null.</summary>
+    /// <summary>Describes a state machine that has work to do, but has completed no batch for long; otherwise null.</summary>
     public string? StallReason
     {
         get
@@ -19,6 +19,15 @@ internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy mac
             if (BlockedFor is not { } stalled || stalled <= StallTimeout)
             {
                 return null;
+            }
+
+            var last = _busy.LastCommand;
+            if (last > machine.LastApplied && state.Now - _busy.CommandEndedAt <= StallTimeout)
+            {
+                var left = machine.LastDispatched - last;
+                var seconds = (long)Math.Ceiling(stalled.TotalSeconds * left / (last - machine.LastApplied));
+                return $"its state machine is busy with {left} more entries, for about {seconds} s. Wait, because it would "
+                    + "have to apply them after a restart too";
             }
 
             return $"its state machine has been blocked for {(long)stalled.TotalSeconds} s after entry {machine.LastApplied}, by "

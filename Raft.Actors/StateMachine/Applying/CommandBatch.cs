@@ -7,7 +7,8 @@ namespace Raft.Actors.StateMachine.Applying;
 /// machine does not implement ApplyBatch.
 /// </summary>
 /// <param name="capture">Copies a result before the next command can change it.</param>
-internal sealed class CommandBatch(Func<object?, object?> capture)
+/// <param name="onApplied">Receives the last index of each call of the state machine.</param>
+internal sealed class CommandBatch(Func<object?, object?> capture, Action<long>? onApplied = null)
 {
     private const int MaxResultBytes = 1024 * 1024;
 
@@ -83,6 +84,7 @@ internal sealed class CommandBatch(Func<object?, object?> capture)
                 return new StateMachineFault(_commands[first].Index, _commands[first].Term, last, exception);
             }
 
+            onApplied?.Invoke(_commands[first + length - 1].Index);
             resultBytes += CaptureResults(length);
         }
 

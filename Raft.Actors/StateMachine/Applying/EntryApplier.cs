@@ -25,7 +25,10 @@ internal sealed class EntryApplier(
     // A command that was admitted just in time must not wait for the slow commands behind it in its batch.
     private static readonly TimeSpan MaxResponseDelay = TimeSpan.FromMilliseconds(100);
 
-    private readonly CommandBatch _batch = new(result => replica.Decoder.CaptureResult(result, replica.Codec.MaxBytes));
+    private readonly CommandBatch _batch = new(
+        result => replica.Decoder.CaptureResult(result, replica.Codec.MaxBytes),
+        index => replica.Busy.OnCommandEnded(index, replica.Clock.HighResMonotonicClock));
+
     private readonly IRaftReply?[] _responses = new IRaftReply?[replica.Settings.StateMachineMaxBatchSize];
 
     // The entries of the batch, because the node may evict them from the log at any time.

@@ -13,6 +13,8 @@ internal sealed class BusyMarker
     private long _since = Idle;
     private long _querySince = Idle;
     private long _batchEnd;
+    private long _commandEndedAt = Idle;
+    private long _lastCommand;
     private volatile bool _isEvaluating;
 
     /// <summary>The time that commands take.</summary>
@@ -57,6 +59,18 @@ internal sealed class BusyMarker
     {
         get => Volatile.Read(ref _batchEnd);
         set => Volatile.Write(ref _batchEnd, value);
+    }
+
+    /// <summary>The time at which the last command ended. It shows progress within a batch; null before the first.</summary>
+    public TimeSpan? CommandEndedAt => Read(ref _commandEndedAt);
+
+    /// <summary>The index of that command.</summary>
+    public long LastCommand => Volatile.Read(ref _lastCommand);
+
+    public void OnCommandEnded(long index, TimeSpan now)
+    {
+        Volatile.Write(ref _lastCommand, index);
+        Volatile.Write(ref _commandEndedAt, now.Ticks);
     }
 
     private static TimeSpan? Read(ref long time) => Volatile.Read(ref time) is not Idle and var ticks ? new(ticks) : null;

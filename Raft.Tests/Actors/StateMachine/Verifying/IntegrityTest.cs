@@ -7,7 +7,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.StateMachine.Verifying;
 
 /// <summary>The base class for tests of groups whose replicas run a <see cref="BalanceMachine"/>.</summary>
-public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output), IAsyncLifetime
+public abstract class IntegrityTest(ITestOutputHelper output, TestTime time = TestTime.Virtual)
+    : GroupTest(output, time), IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly ConcurrentDictionary<ServerId, BalanceMachineBuild> _builds = [];
