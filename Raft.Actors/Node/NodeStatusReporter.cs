@@ -20,6 +20,7 @@ internal sealed class NodeStatusReporter(
     {
         var (unreachable, unconfirmed) = links.FindSilent();
         var level = state.Configuration.Level;
+        var storedLevel = Math.Max(level, state.Configurations.HighestStoredLevel);
         return new RaftStatus(
             state.Settings.Group,
             state.Self,
@@ -68,7 +69,7 @@ internal sealed class NodeStatusReporter(
             Build = state.Identity.Build,
             Integrity = health.Integrity.Status,
             Archive = state.Metrics.DescribeArchive?.Invoke(),
-            Upgrade = new(level, state.SupportedLevel, CanRollBack: level <= GroupLevel.OfPreviousRelease)
+            Upgrade = new(level, state.SupportedLevel, CanRollBack: storedLevel <= GroupLevel.OfPreviousRelease)
             {
                 Waiting = GroupLevel.FeaturesAbove(level),
                 Obstacle = leader?.Levels.Obstacle,

@@ -17,6 +17,12 @@ internal sealed class ConfigurationHistory
     /// <summary>The log index of the latest configuration; 0 if there is none.</summary>
     public long LatestIndex => _appended.Count == 0 ? 0 : _appended[^1].Index;
 
+    /// <summary>
+    /// The highest level of any entry that was appended or replayed. A truncated entry counts, because it stays in the journal,
+    /// where a release without that level cannot read it.
+    /// </summary>
+    public int HighestStoredLevel { get; private set; } = GroupLevel.First;
+
     /// <summary>Whether the latest configuration is known to be committed.</summary>
     public bool IsLatestCommitted => LatestIndex <= _commitIndex;
 
@@ -39,6 +45,7 @@ internal sealed class ConfigurationHistory
         }
 
         _appended.Add((entry.Index, ConfigurationCodec.Decode(entry.Data)));
+        HighestStoredLevel = Math.Max(HighestStoredLevel, Latest.Level);
         return true;
     }
 

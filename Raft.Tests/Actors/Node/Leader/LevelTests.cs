@@ -109,6 +109,30 @@ public sealed class LevelTests
             Assert.Equal(1, (await cluster.Library.SendNewCommandAsync(service)).Result);
         });
 
+    [Fact]
+    public void Finish_that_never_commits_ends_the_rollback_of_the_server_that_stored_it() =>
+        RunUpgraded("ledger", async (cluster, service) =>
+        {
+            await InstallAsync(service, Newest, N1, N2, N3);
+            await LeadAsync(service, N3);
+            await service.Admin.ApplyAsync("finds the leader");
+            cluster.Kill(N1);
+            cluster.Kill(N2);
+            var failed = await Assert.ThrowsAsync<RaftRequestException>(() => cluster.Library.FinishAsync(service));
+            Assert.Equal(RaftOutcome.Unknown, failed.Outcome);
+            cluster.Kill(N3);
+            foreach (var server in new[] { N1, N2, N3 })
+            {
+                cluster.Start(server);
+                await cluster.DelayAsync(TimeSpan.FromSeconds(5));
+            }
+
+            var progress = await ProgressAsync(service);
+
+            Assert.Equal((Previous, false, "n3"), (progress.Level, progress.CanRollBack, progress.MemberAhead));
+            Assert.Contains("is not possible, because n3 has stored", progress.Summary, StringComparison.Ordinal);
+        });
+
     [Theory]
     [InlineData("ledger")]
     [InlineData("durable")]
