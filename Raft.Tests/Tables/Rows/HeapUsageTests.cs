@@ -106,22 +106,28 @@ public sealed class HeapUsageTests
     public void Oldest_views_expire_when_their_undo_logs_exceed_the_budget()
     {
         const int Rows = 40_000;
-        var store = new MemoryRowStore(new UndoBudget(FillBytes));
-        var views = new List<IStoreView>();
-        Fill(bytes: 100);
-        var before = GC.GetTotalMemory(forceFullCollection: true);
+        var undoBytes = MeasureHeap(() => Overwrite(rounds: 8)) - MeasureHeap(() => Overwrite(rounds: 0));
+        var views = Overwrite(rounds: 8).Views;
 
-        for (var round = 1; round <= 8; round++)
-        {
-            views.Add(store.TakeView());
-            Fill(bytes: 100 + round);
-        }
-
-        Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, 0, FillBytes * 1.15);
+        Assert.InRange(undoBytes, 0, FillBytes * 1.15);
         Assert.Throws<IOException>(() => views[0].Read().Count());
         Assert.Equal(Rows, views[^2].Read().Count(static row => row.Value.Length == 106));
 
-        void Fill(int bytes) => Enumerable.Range(0, Rows).ToList().ForEach(number => store.Put(RowOf(number, bytes)));
+        static (MemoryRowStore Store, List<IStoreView> Views) Overwrite(int rounds)
+        {
+            var store = new MemoryRowStore(new UndoBudget(FillBytes));
+            var views = new List<IStoreView>();
+            Fill(bytes: 100);
+            for (var round = 1; round <= rounds; round++)
+            {
+                views.Add(store.TakeView());
+                Fill(bytes: 100 + round);
+            }
+
+            return (store, views);
+
+            void Fill(int bytes) => Enumerable.Range(0, Rows).ToList().ForEach(number => store.Put(RowOf(number, bytes)));
+        }
     }
 
     /// <summary>
