@@ -10,6 +10,7 @@ using Akka.Persistence.Query;
 using Akka.Serialization;
 using Akka.Streams.Dsl;
 using Raft.Persistence;
+using Raft.Persistence.Messages;
 
 namespace Raft.Tests.Persistence;
 
@@ -77,6 +78,13 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
     /// <summary>Starts a new incarnation of an entity, and returns its recovered state.</summary>
     public async Task<object[]> RecoverAsync(string id) => await (await StartAsync(id)).StateAsync();
 
+    /// <summary>Stores an entity's first event in a form that its serializer no longer reads.</summary>
+    public Task StoreUnreadableAsync(string id)
+    {
+        var data = new EventData(1, 0, 7001, "v0", string.Empty, new byte[1], []);
+        return RaftPersistence.Get(system).Group.ApplyAsync<EventsAppended>(new AppendEvents([new(id, "writer", 0, [data])]));
+    }
+
     public Task<IImmutableList<T>> ToListAsync<T>(Source<T, NotUsed> query) =>
         query.RunWith(Sink.Seq<T>(), system).WaitAsync(EntityGroup.WaitTimeout);
 
@@ -121,7 +129,7 @@ internal sealed record Words(string Text);
 
 internal sealed record WithActor(IActorRef Actor);
 
-/// <summary>A serializer whose deserialized values include the manifest that it was given.</summary>
+/// <summary>A serializer that reads only with its own manifest.</summary>
 internal sealed class NamedSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public override int Identifier => 7001;
@@ -131,12 +139,13 @@ internal sealed class NamedSerializer(ExtendedActorSystem system) : SerializerWi
     public override byte[] ToBinary(object obj) =>
         Named.Unwritable.Equals(obj) ? throw new NotSupportedException("unwritable") : Encoding.UTF8.GetBytes(((Named)obj).Text);
 
-    public override object FromBinary(byte[] bytes, string manifest) => bytes.AsSpan().SequenceEqual("unreadable"u8)
-        ? throw new NotSupportedException("unreadable")
-        : new Named($"{manifest} {Encoding.UTF8.GetString(bytes)}");
+    public override object FromBinary(byte[] bytes, string manifest) =>
+        manifest != "v1" || bytes.AsSpan().SequenceEqual("unreadable"u8)
+            ? throw new NotSupportedException("unreadable")
+            : new Named(Encoding.UTF8.GetString(bytes));
 }
 
-/// <summary>A serializer whose deserialized values include the name of the type that it was given.</summary>
+/// <summary>A serializer that creates the type that it is given.</summary>
 internal sealed class TypedSerializer(ExtendedActorSystem system) : Serializer(system)
 {
     public override int Identifier => -7002;
@@ -145,7 +154,7 @@ internal sealed class TypedSerializer(ExtendedActorSystem system) : Serializer(s
 
     public override byte[] ToBinary(object obj) => Encoding.UTF8.GetBytes(((Typed)obj).Text);
 
-    public override object FromBinary(byte[] bytes, Type type) => new Typed($"{type.Name} {Encoding.UTF8.GetString(bytes)}");
+    public override object FromBinary(byte[] bytes, Type type) => Activator.CreateInstance(type, Encoding.UTF8.GetString(bytes))!;
 }
 
 /// <summary>

@@ -99,9 +99,9 @@ public sealed class PersistenceHostingTests : IDisposable
     }
 
     [Fact]
-    public async Task Event_or_snapshot_that_would_be_recovered_with_other_values_is_rejected_in_tests()
+    public async Task Event_or_snapshot_that_would_be_recovered_with_other_values_is_rejected_in_production()
     {
-        using var host = await StartAsync(static raft => raft.UseTemporaryServer().AddPersistence());
+        using var host = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence());
         var entity = await ApplicationOf(host).StartAsync("ann");
         var deactivated = new UserChanged { IsActive = false };
         await entity.WriteAsync([.. Enumerable.Repeat(new UserChanged { Manager = entity.Actor, Roles = ["admin"] }, 150)]);
@@ -111,21 +111,6 @@ public sealed class PersistenceHostingTests : IDisposable
 
         Assert.Contains("UserChanged.IsActive' is read back with another value", rejected.Cause.Message);
         Assert.Contains("UserChanged.IsActive' is read back with another value", unsaved.Cause.Message);
-        await host.StopAsync();
-    }
-
-    [Fact]
-    public async Task Event_that_would_be_recovered_with_other_values_is_stored_and_logged_in_production()
-    {
-        using var host = await StartAsync(
-            raft => raft.AddHocon(Server(_addresses[0])).AddPersistence(), hocon: "akka.loglevel = ERROR, akka.loggers = []");
-        var errors = new MessageInbox(ApplicationOf(host));
-        ApplicationOf(host).System.EventStream.Subscribe(errors.Actor, typeof(Akka.Event.Error));
-        var entity = await ApplicationOf(host).StartAsync("ann");
-
-        await entity.WriteAsync(new UserChanged { IsActive = false });
-
-        Assert.Contains("UserChanged.IsActive'", $"{(await errors.NextAsync<Akka.Event.Error>()).Message}");
         await host.StopAsync();
     }
 

@@ -96,7 +96,7 @@ internal static class RecordedApplications
         var red = await application.ToListAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
         var all = await application.ToListAsync(application.Queries.CurrentEventsByPersistenceId("ann", 0, long.MaxValue));
 
-        Assert.Equal([LargeSnapshot, new Named("v1 named"), "last"], await ann.StateAsync());
+        Assert.Equal([LargeSnapshot, new Named("named"), "last"], await ann.StateAsync());
         Assert.Equal(["before the snapshot", "last"], red.Select(static stored => stored.Event));
         Assert.Equal([2, 3, 4], all.Select(static stored => stored.SequenceNr));
         Assert.Equal(5, await ann.WriteAsync("today"));

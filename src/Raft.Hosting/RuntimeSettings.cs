@@ -85,13 +85,8 @@ internal sealed class RuntimeSettings
                 "raft.server-id",
                 string.Empty,
                 "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
-            var isProduction = !isDevelopment && !builder.UsesTemporaryServer;
-            var verification = isProduction || !reference.HasPath("raft.persistence")
-                ? Config.Empty
-                : ConfigurationFactory.ParseString("raft.persistence.reject-changed-payloads = on");
             Config = Complete(
-                Local?.Apply(userConfig, builder.Groups.Select(static group => group.Name)) ?? userConfig,
-                verification.WithSafeFallback(reference));
+                Local?.Apply(userConfig, builder.Groups.Select(static group => group.Name)) ?? userConfig, reference);
             Validate();
             return this;
         });

@@ -78,7 +78,7 @@ public sealed class JournalTests(EntityGroup group)
         var events = await ReplayAsync(highest: 6);
 
         Assert.Equal(
-            [new Typed("Typed a"), new Named("v1 b"), "word c", "word d", new WithActor(_inbox.Actor)],
+            [new Typed("a"), new Named("b"), "word c", "word d", new WithActor(_inbox.Actor)],
             events[..5].Select(static read => read.Payload));
         Assert.Equivalent(change, events[5].Payload);
         Assert.All(events, read => Assert.Equal((_id, "writer", null), (read.PersistenceId, read.WriterGuid, read.Sender)));
@@ -87,7 +87,7 @@ public sealed class JournalTests(EntityGroup group)
     [Fact]
     public async Task Unreadable_event_fails_the_recovery_with_its_sequence_number()
     {
-        await WriteAsync(Named.Unreadable);
+        await group.Application.StoreUnreadableAsync(_id);
 
         _journal.Tell(new ReplayMessages(1, All, All, _id, _inbox.Actor));
 

@@ -14,7 +14,7 @@ public sealed class UnreadableEventTests
         using var directories = new EntityGroup(1, string.Empty);
         await directories.InitializeAsync();
         await using var group = directories;
-        await (await group.Application.StartAsync("one")).WriteAsync(Named.Unreadable);
+        await group.Application.StoreUnreadableAsync("one");
 
         var failure = await Assert.ThrowsAnyAsync<Exception>(
             () => group.Application.ToListAsync(group.Application.Queries.CurrentAllEvents(Offset.NoOffset())));

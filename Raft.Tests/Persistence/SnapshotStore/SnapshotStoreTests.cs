@@ -85,8 +85,8 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     [Fact]
     public async Task Snapshots_round_trip_through_their_serializers()
     {
-        Assert.Equal(new Typed("Typed a"), await RoundTripAsync(new Typed("a")));
-        Assert.Equal(new Named("v1 b"), await RoundTripAsync(new Named("b")));
+        Assert.Equal(new Typed("a"), await RoundTripAsync(new Typed("a")));
+        Assert.Equal(new Named("b"), await RoundTripAsync(new Named("b")));
         foreach (var snapshot in new object[]
         {
             new WithActor(_store),

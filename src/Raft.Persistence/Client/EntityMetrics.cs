@@ -36,7 +36,7 @@ internal sealed class EntityMetrics(string group)
 
     private static readonly Counter<long> ChangedPayloads = Meter.CreateCounter<long>(
         "raft.persistence.changed", "{payload}",
-        "Checked payloads that their serializer does not read back as they were written, by kind: event or snapshot.");
+        "Payloads that were rejected because their serializer changes them, by kind: event or snapshot.");
 
     private readonly KeyValuePair<string, object?> _group = new("group", group);
 

@@ -52,10 +52,6 @@ internal sealed record EntitySettings
     /// <summary>The maximum total size of the entity writes in one command, in bytes.</summary>
     public int MaxWriteBytes => MaxCommandBytes - Messages.EntityLimits.AppendOverhead;
 
-    /// <summary>Whether to check every event and snapshot, and to reject one that would be recovered with other values.</summary>
-    [Setting("reject-changed-payloads")]
-    public bool RejectsChangedPayloads { get; }
-
     [Setting(size: true, max: "1GiB")]
     public int MaxWaitingBytes { get; }
 

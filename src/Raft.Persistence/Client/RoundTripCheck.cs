@@ -1,93 +1,76 @@
+using System.Collections;
 using System.Collections.Concurrent;
-using Akka.Event;
+using System.Reflection;
+using Akka.Actor;
+using Akka.Delivery;
+using Akka.Persistence;
+using Akka.Persistence.Fsm;
 using Akka.Serialization;
 using Raft.Actors.Serialization.Json;
 
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// Verifies that the application's serializer reads events or snapshots back as they were written. Akka's default serializer
-/// omits false, 0 and null, so a property with another initial value would be recovered with that value. Thread-safe.
+/// Compares an event or a snapshot with what its serializer reads back. Akka's default serializer omits false, 0 and null, so a
+/// property with another initial value would be recovered with that value. Thread-safe.
 /// </summary>
-/// <param name="group">Provides the settings and the metrics.</param>
-/// <param name="log">The plugin's log.</param>
-/// <param name="isSnapshot">
-/// Whether the payloads are snapshots. An entity changes their objects after recovery, so sharing matters only there.
-/// </param>
-internal sealed class RoundTripCheck(EntityClient group, ILoggingAdapter log, bool isSnapshot)
+internal static class RoundTripCheck
 {
-    // Each check doubles the cost of serialization, so production checks only the first payloads of each type.
-    private const int MaxChecksPerType = 100;
-
-    private readonly ConcurrentDictionary<Type, int> _checks = [];
-    private readonly ConcurrentDictionary<Type, bool> _reported = [];
-
-    private string Kind => isSnapshot ? "snapshot" : "event";
-
-    /// <summary>Counts a payload, and returns whether to verify it.</summary>
-    public bool IsDue(Type type)
-    {
-        // Akka's own payloads hold references and caches that their serializers drop on purpose.
-        if (type == typeof(byte[]) || type.Namespace?.StartsWith("Akka.", StringComparison.Ordinal) == true)
-        {
-            return false;
-        }
-
-        var checks = _checks.GetValueOrDefault(type);
-        if (checks < MaxChecksPerType)
-        {
-            _checks[type] = checks + 1;
-        }
-
-        return checks < MaxChecksPerType || group.Settings.RejectsChangedPayloads;
-    }
-
-    /// <summary>Verifies a payload.</summary>
-    /// <param name="payload">The event or snapshot.</param>
-    /// <param name="serializer">The serializer that wrote it.</param>
-    /// <param name="readBack">Deserializes what was written.</param>
-    /// <exception cref="RaftPersistenceException">The payload would change, and the settings ask to reject it.</exception>
-    public void Verify(object payload, Serializer serializer, Func<object> readBack)
-    {
-        var type = payload.GetType();
-        if (FindChange(payload, serializer, readBack) is not { } change)
-        {
-            return;
-        }
-
-        group.Metrics.RecordChangedPayload(Kind);
-        var reason = $"'{type}{change}. Bind the type to a serializer that keeps it, or remove the member's initial value "
-            + $"(docs/guide/entities.md, Serialization); {serializer.GetType().Name} wrote it";
-        if (group.Settings.RejectsChangedPayloads)
-        {
-            throw new RaftPersistenceException($"The {Kind} would not be recovered as it was written: {reason}.");
-        }
-
-        if (_reported.TryAdd(type, true))
-        {
-            log.Error("Stored a payload that will not be recovered as it was written: {Reason}", reason);
-        }
-    }
+    private static readonly string? AkkaCompany = CompanyOf(typeof(ActorSystem));
+    private static readonly ConcurrentDictionary<Type, bool> AkkaTypes = [];
 
     /// <summary>Returns the path of the member that changes and what happens to it, or null.</summary>
-    private string? FindChange(object payload, Serializer serializer, Func<object> readBack)
+    /// <param name="written">The event or snapshot.</param>
+    /// <param name="read">The result of deserializing it.</param>
+    /// <param name="serializer">The serializer.</param>
+    /// <param name="isSnapshot">An entity changes a snapshot's objects after recovery, so sharing matters only there.</param>
+    public static string? FindChange(object written, object? read, Serializer serializer, bool isSnapshot)
     {
-        try
+        if (written is byte[] bytes && read is byte[] copy && bytes.AsSpan().SequenceEqual(copy))
         {
-            var read = readBack();
-
-            // An application's serializer may convert an event to its newer type on purpose.
-            if (serializer is not NewtonSoftJsonSerializer && read?.GetType() != payload.GetType())
-            {
-                return null;
-            }
-
-            var comparer = new ValueComparer { AssumesConverters = true, IgnoresSharing = !isSnapshot };
-            return comparer.Compare(payload, read, payload.GetType()) is { } found ? $"{found.Path}' {found.Change}" : null;
+            return null;
         }
-        catch (Exception cause) when (cause is not OutOfMemoryException)
+
+        // Akka's own payloads hold references and caches that their dedicated serializers drop on purpose.
+        if (read is null || serializer is NewtonSoftJsonSerializer || !IsAkkaType(written.GetType()))
         {
-            return $"' cannot be read back ({cause.Message})";
+            return Compare(written, read, isSnapshot);
         }
+
+        var originals = ApplicationValuesOf(written);
+        var copies = ApplicationValuesOf(read);
+        return originals.Length == copies.Length
+            ? originals.Zip(copies, (original, copy) => Compare(original, copy, isSnapshot)).OfType<string>().FirstOrDefault()
+            : $"'{written.GetType()}' has {originals.Length} items, but is read back with {copies.Length}";
+    }
+
+    private static string? Compare(object? written, object? read, bool isSnapshot)
+    {
+        var type = written?.GetType() ?? typeof(object);
+        var comparer = new ValueComparer { AssumesConverters = true, IgnoresSharing = !isSnapshot };
+        return comparer.Compare(written, read, type) is { } found ? $"'{type}{found.Path}' {found.Change}" : null;
+    }
+
+    // A name would not do, because applications use the prefix "Akka." too.
+    private static bool IsAkkaType(Type type) => AkkaTypes.GetOrAdd(type, static type => CompanyOf(type) == AkkaCompany);
+
+    private static string? CompanyOf(Type type) => type.Assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company;
+
+    /// <summary>Returns the application's data and messages in one of Akka's payloads.</summary>
+    private static object?[] ApplicationValuesOf(object payload)
+    {
+        return payload switch
+        {
+            AtLeastOnceDeliverySnapshot snapshot => [.. snapshot.UnconfirmedDeliveries.Select(static one => one.Message)],
+            _ when Is(typeof(PersistentFSM.PersistentFSMSnapshot<>)) => [Get(payload, "Data")],
+            _ when Is(typeof(DurableProducerQueue.MessageSent<>)) => [Get(Get(payload, "Message")!, "Message")],
+            _ when Is(typeof(DurableProducerQueue.State<>)) =>
+                [.. ((IEnumerable)Get(payload, "Unconfirmed")!).Cast<object>().SelectMany(ApplicationValuesOf)],
+            _ => [],
+        };
+
+        bool Is(Type generic) => payload.GetType().HasSameMetadataDefinitionAs(generic);
+
+        static object? Get(object owner, string property) => owner.GetType().GetProperty(property)!.GetValue(owner);
     }
 }

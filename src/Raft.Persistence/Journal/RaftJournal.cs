@@ -28,8 +28,7 @@ internal sealed class RaftJournal : WriteJournalBase
     public RaftJournal(Config config)
     {
         var system = Context.System;
-        _payloads = new EntityPayloadSerializer(
-            system, config, new RoundTripCheck(_group, Context.GetLogger(), isSnapshot: false));
+        _payloads = new EntityPayloadSerializer(system, config, _group.Metrics);
         _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
         _writes = Context.ActorOf(
             Props.Create<WriteActor>(_group).WithDeploy(Deploy.Local).WithDispatcher(WriteDispatcher), "writes");

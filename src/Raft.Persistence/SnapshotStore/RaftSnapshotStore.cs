@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Event;
 using Akka.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
@@ -22,8 +21,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
     private readonly Dictionary<string, Queue<Work>> _queues = [];
     private long _waitingBytes;
 
-    public RaftSnapshotStore(Config config) => _payloads = new EntityPayloadSerializer(
-        Context.System, config, new RoundTripCheck(_group, Context.GetLogger(), isSnapshot: true));
+    public RaftSnapshotStore(Config config) => _payloads = new EntityPayloadSerializer(Context.System, config, _group.Metrics);
 
     private TimeSpan Deadline => _group.Now + _group.Settings.WriteTimeout;
 
