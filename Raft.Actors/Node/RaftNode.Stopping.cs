@@ -112,7 +112,11 @@ internal sealed partial class RaftNode
 
         _isStopWaitingForRecord = true;
         var dueAt = _state.Now + (_state.Settings.Journal.StallTimeout / 2);
-        var request = new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses, dueAt);
+        var request = new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses, dueAt)
+        {
+            Group = _state.Identity.Group,
+            SavesCopy = _snapshots.IsQuick(_state.Settings.Journal.StallTimeout),
+        };
         _machine.Shared.Busy.PendingStop = request;
         _output.TellStateMachine(request);
     }

@@ -15,7 +15,7 @@ namespace Raft.Persistence;
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
 internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, IContractSource,
-    ICommandDescriber
+    ICommandDescriber, IBuiltInStateMachine
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;

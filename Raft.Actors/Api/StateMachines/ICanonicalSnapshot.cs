@@ -16,6 +16,7 @@ public interface ICanonicalSnapshot : IStateMachineSnapshot
     /// <summary>The name of the encoding of <see cref="CanonicalBlocks"/>. The default is an empty string.</summary>
     /// <remarks>
     /// Only replicas with the same format are compared, so change it in any release that encodes the same state differently.
+    /// A server that changes to such a release must have stopped gracefully (docs/guide/low-level-state-machines.md).
     /// The property is read on a background thread.
     /// </remarks>
     string Format => string.Empty;

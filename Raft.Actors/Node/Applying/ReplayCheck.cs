@@ -73,7 +73,7 @@ internal sealed class ReplayCheck(NodeState state)
 
             if (listed?.Hash is null)
             {
-                missed ??= (agreed, check.ConfirmedBuild);
+                missed ??= (agreed with { IsOfOthers = true }, check.ConfirmedBuild);
             }
         }
 
@@ -81,7 +81,9 @@ internal sealed class ReplayCheck(NodeState state)
         // But the leader that is upgraded last may have the only state that matches what it has acknowledged.
         if (own is not null)
         {
-            return !own.IsAcknowledged && missed?.Hash.Hash.Format == own.Hash.Format ? missed.Value.Hash : own;
+            return !own.IsAcknowledged && missed?.Hash.Hash.Format == own.Hash.Format
+                ? missed.Value.Hash with { Overruled = own }
+                : own;
         }
 
         // With the others' build, a difference would come from this server's snapshot, and the next check repairs that.

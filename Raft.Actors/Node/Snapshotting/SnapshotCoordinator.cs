@@ -217,9 +217,7 @@ internal sealed class SnapshotCoordinator(
     public bool TryTakeAtStop(TimeSpan timeout, bool avoidsReplay)
     {
         var settings = state.Settings.Snapshots;
-        var isQuick = machine.Replay.LoadTime <= timeout / 3 && NextSnapshotBytes <= settings.ThresholdBytes
-            && !machine.IsReplaying && !machine.Lag.IsBehind && !state.IsJournalStalled && state.Disk.Shortage is null;
-        if (!isQuick || machine.Profile.IsDurable || IsBackingOff
+        if (!IsQuick(timeout) || machine.Profile.IsDurable || IsBackingOff
             || !(avoidsReplay || machine.Replay.IsDueAtStop(machine.Applied.ApplyTime, settings.ThresholdApplyTime)))
         {
             return false;
@@ -228,6 +226,11 @@ internal sealed class SnapshotCoordinator(
         TakeIfPossible();
         return Pending is { IsReceived: false };
     }
+
+    /// <summary>Returns whether a graceful stop with this timeout has the time and the space to write the whole state.</summary>
+    public bool IsQuick(TimeSpan timeout) =>
+        machine.Replay.LoadTime <= timeout / 3 && NextSnapshotBytes <= state.Settings.Snapshots.ThresholdBytes
+        && !machine.IsReplaying && !machine.Lag.IsBehind && !state.IsJournalStalled && state.Disk.Shortage is null;
 
     /// <summary>Returns whether a restart would run any of the commands up to an index again.</summary>
     public bool WouldReplayCommandUpTo(long last)

@@ -70,7 +70,7 @@ internal sealed class EntryApplier(
 
             // Before the hash, because a state on disk shows only what it has committed.
             state.ScheduleCommit();
-            if (lastIndex == committed.Expected?.Index && replayHashes.TryVerify(committed.Expected))
+            if (replayHashes.TryVerify(committed.Expected, commands) && lastIndex == committed.Expected?.Index)
             {
                 state.ReportApplied(lastIndex, committed.Expected.Term);
             }
@@ -164,7 +164,8 @@ internal sealed class EntryApplier(
         var limit = Math.Min(committed.CommitIndex, state.LastApplied + _responses.Length);
         if (committed.Expected is { } expected && state.LastApplied < expected.Index)
         {
-            limit = Math.Min(limit, expected.Index);
+            var next = expected.Overruled is { } own && state.LastApplied < own.Index ? own : expected;
+            limit = Math.Min(limit, next.Index);
         }
 
         if (replica.Failed is { } failed && state.LastApplied < failed.Last)

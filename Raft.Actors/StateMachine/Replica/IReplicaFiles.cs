@@ -63,6 +63,18 @@ internal interface IReplicaFiles
     /// <param name="content">The bytes of a <see cref="QuarantineBackup"/>.</param>
     IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content);
 
+    /// <summary>
+    /// Lazily writes the state of a graceful stop in place of the previous one, yielding the number of bytes of each step.
+    /// </summary>
+    /// <param name="hash">The state's hash.</param>
+    /// <param name="content">The bytes of a <see cref="QuarantineBackup"/>.</param>
+    IEnumerable<long> WriteStopCopy(StateHash hash, IEnumerable<ReadOnlyMemory<byte>> content);
+
+    /// <summary>Returns the backup of the last graceful stop, if its state has this hash; otherwise null.</summary>
+    byte[]? ReadStopCopy(StateHash hash);
+
+    void DeleteStopCopy();
+
     /// <summary>Returns the size of the quarantine, in bytes.</summary>
     long MeasureQuarantine();
 
@@ -86,6 +98,7 @@ internal interface IReplicaFiles
 internal sealed class TransientReplicaFiles(Action deleteState, Func<bool>? hasStateFiles = null) : IReplicaFiles
 {
     private ReplicaMarks _marks = ReplicaMarks.None;
+    private (StateHash Hash, byte[] Bytes)? _stopCopy;
     private bool _isCreatingState;
 
     public ReplicaMarks ReadMarks() => _marks;
@@ -107,6 +120,16 @@ internal sealed class TransientReplicaFiles(Action deleteState, Func<bool>? hasS
 
     public IEnumerable<long> QuarantineSnapshot(long term, long index, IEnumerable<ReadOnlyMemory<byte>> content) =>
         content.Select(static block => (long)block.Length);
+
+    public IEnumerable<long> WriteStopCopy(StateHash hash, IEnumerable<ReadOnlyMemory<byte>> content)
+    {
+        _stopCopy = (hash, [.. content.SelectMany(static bytes => bytes.ToArray())]);
+        yield break;
+    }
+
+    public byte[]? ReadStopCopy(StateHash hash) => _stopCopy is { } copy && copy.Hash == hash ? copy.Bytes : null;
+
+    public void DeleteStopCopy() => _stopCopy = null;
 
     public long MeasureQuarantine() => 0;
 

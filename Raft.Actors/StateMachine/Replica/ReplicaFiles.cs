@@ -8,8 +8,8 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.StateMachine.Replica;
 
 /// <summary>
-/// Manages a replica's <c>marks</c> file, which holds its integrity flags, and its <c>quarantine</c> directory. Both are next
-/// to the <c>state</c> directory.
+/// Manages a replica's <c>marks</c> file, which holds its integrity flags, the copy of its state from the last graceful
+/// stop, and its <c>quarantine</c> directory. All are next to the <c>state</c> directory.
 /// </summary>
 /// <param name="fileSystem">The file system.</param>
 /// <param name="directory">The server's directory for the group. It is created on the first write.</param>
@@ -173,38 +173,41 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
             yield break;
         }
 
-        // A crash may have left the file. Creating it anew also ensures that a symbolic link is not followed.
-        fileSystem.Delete(partial);
-        try
+        foreach (var written in WriteAndMove(partial, path, content))
         {
-            using (var file = fileSystem.Create(partial))
-            {
-                var length = 0L;
-                foreach (var bytes in content)
-                {
-                    file.Write(bytes.Span, length);
-                    length += bytes.Length;
-                    yield return bytes.Length;
-                }
-
-                file.Sync();
-            }
-
-            fileSystem.Move(partial, path, overwrite: true);
-            fileSystem.SyncDirectory(quarantine);
-
-            // The quarantine itself may be new.
-            fileSystem.SyncDirectory(directory);
-        }
-        finally
-        {
-            fileSystem.Delete(partial);
+            yield return written;
         }
 
+        fileSystem.SyncDirectory(quarantine);
+
+        // The quarantine itself may be new.
+        fileSystem.SyncDirectory(directory);
         var newestFirst = fileSystem.GetFiles(quarantine, "state-*.raftbackup").OrderDescending(StringComparer.Ordinal);
         foreach (var outdated in newestFirst.Skip(MaxBackups))
         {
             fileSystem.Delete(outdated);
+        }
+    }
+
+    public IEnumerable<long> WriteStopCopy(StateHash hash, IEnumerable<ReadOnlyMemory<byte>> content)
+    {
+        DeleteStopCopy();
+        foreach (var written in WriteAndMove(Path.Combine(directory, "stop-copy.partial"), StopCopyPath(hash), content))
+        {
+            yield return written;
+        }
+
+        fileSystem.SyncDirectory(directory);
+    }
+
+    public byte[]? ReadStopCopy(StateHash hash) =>
+        fileSystem.FileExists(StopCopyPath(hash)) ? fileSystem.ReadAllBytes(StopCopyPath(hash)) : null;
+
+    public void DeleteStopCopy()
+    {
+        if (fileSystem.DirectoryExists(directory))
+        {
+            Array.ForEach(fileSystem.GetFiles(directory, "stop-*"), fileSystem.Delete);
         }
     }
 
@@ -233,6 +236,35 @@ internal sealed class ReplicaFiles(IFileSystem fileSystem, string directory) : I
     {
         var chunks = new ChunkFolder(fileSystem, Path.Combine(directory, ChunkFiles.Folder));
         return chunks.FindAtOrBelow(SnapshotKeys.SequenceNr(number, 0)) is not null;
+    }
+
+    private string StopCopyPath(StateHash hash) => Path.Combine(directory, $"stop-{hash.Format:x16}-{hash.Value:x32}.raftbackup");
+
+    private IEnumerable<long> WriteAndMove(string partial, string path, IEnumerable<ReadOnlyMemory<byte>> content)
+    {
+        // A crash may have left the file. Creating it anew also ensures that a symbolic link is not followed.
+        fileSystem.Delete(partial);
+        try
+        {
+            using (var file = fileSystem.Create(partial))
+            {
+                var length = 0L;
+                foreach (var bytes in content)
+                {
+                    file.Write(bytes.Span, length);
+                    length += bytes.Length;
+                    yield return bytes.Length;
+                }
+
+                file.Sync();
+            }
+
+            fileSystem.Move(partial, path, overwrite: true);
+        }
+        finally
+        {
+            fileSystem.Delete(partial);
+        }
     }
 
     private string CreateQuarantine()

@@ -1,11 +1,12 @@
 using System.Text.Json;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Verifying;
 
 /// <summary>
-/// Encodes an outvoted in-memory state as a backup of one group, which <c>raftctl backup restore</c> reads.
+/// Encodes an in-memory state as a backup of one group, which <c>raftctl backup restore</c> reads.
 /// </summary>
 internal sealed record QuarantineBackup(
     string Group, GroupIdentity Identity, string StateMachine, long Index, int Version, DateTimeOffset Time)
@@ -14,6 +15,29 @@ internal sealed record QuarantineBackup(
     public long LogTime { get; init; }
 
     public int Level { get; init; } = GroupLevel.First;
+
+    /// <summary>Lazily enumerates the backup of a view of the current state, as long as it fits on the disk.</summary>
+    public static IEnumerable<ReadOnlyMemory<byte>> Write(
+        ReplicaContext replica, AppliedState state, GroupIdentity group, IStateMachineSnapshot view)
+    {
+        var backup = new QuarantineBackup(
+            replica.Settings.Group, group, state.StateMachineName, state.LastApplied, state.Version, replica.Clock.Now)
+        {
+            LogTime = state.Sessions.Time,
+            Level = state.Level,
+        };
+        return replica.Space.Limit(backup.Write(BlocksOf(view)));
+
+        // This iterator defers the call to the application's Blocks method, so that it runs on the background reader's
+        // thread.
+        static IEnumerable<ReadOnlyMemory<byte>> BlocksOf(IStateMachineSnapshot view)
+        {
+            foreach (var block in view.Blocks())
+            {
+                yield return block;
+            }
+        }
+    }
 
     /// <summary>Lazily enumerates the backup. Each buffer is valid only until the next one is requested.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Write(IEnumerable<ReadOnlyMemory<byte>> blocks)

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.StateMachine.Verifying;
 
@@ -8,38 +9,34 @@ namespace Raft.Actors.StateMachine.Verifying;
 internal sealed class ReplayHashes(
     ReplicaContext replica, StateCondition condition, AppliedState state, StoredMarks marks, BackgroundReaders readers)
 {
-    private (IActorRef Reader, RecordedHash Position, StateHasher Hasher)? _stop;
+    private (IActorRef Reader, RecordStop Request, RecordedHash Position, StateHasher Hasher)? _stop;
+    private IActorRef? _copyWriter;
     private bool _hasRecordedBacklog;
+    private bool _hasRunCommands;
 
-    /// <summary>Returns false, and stops the state machine, if the state has another hash or fails to hash.</summary>
-    public bool TryVerify(RecordedHash expected)
+    private bool IsOfApplication => state is { Layer: null, Machine: not IBuiltInStateMachine };
+
+    /// <summary>
+    /// Checks the state after a batch, if a hash is recorded for its last entry. Returns false, and stops the state machine, if
+    /// the state differs or cannot be compared.
+    /// </summary>
+    public bool TryVerify(RecordedHash? expected, int commands)
     {
-        var hash = HashNow(out var failure);
-        if (failure is not null)
-        {
-            // A damaged state is replaced like any other. Otherwise the node tries the whole replay again.
-            var cause = failure is StateDamagedException ? failure : new ReplayUncheckedException(expected, failure);
-            replica.Control.Fail(new StateMachineFault(expected.Index, expected.Term, expected.Index, cause));
-            return false;
-        }
-
-        // With another format, the application declares that the two builds' snapshots cannot be compared.
-        if (hash is not { } actual || actual.Format != expected.Hash.Format)
-        {
-            replica.Log.Warning(
-                "{Server} did not check its replay up to entry {Index}: its state has no hash of the recorded format",
-                replica.Settings.PersistenceId, expected.Index);
-            return true;
-        }
-
-        if (actual == expected.Hash)
+        _hasRunCommands |= commands > 0;
+        if (expected is null)
         {
             return true;
         }
 
-        var mismatch = new ReplayMismatchException(expected, actual);
-        replica.Control.Fail(new StateMachineFault(expected.Index, expected.Term, expected.Index, mismatch));
-        return false;
+        var isOwnDue = expected.Overruled?.Index == state.LastApplied && _hasRunCommands && IsOfApplication;
+        var cause = isOwnDue ? FindFault(expected.Overruled!, isOverruled: true) : null;
+        cause ??= expected.Index == state.LastApplied ? FindFault(expected, isOverruled: false) : null;
+        if (cause is not null)
+        {
+            replica.Control.Fail(new StateMachineFault(state.LastApplied, state.LastAppliedTerm, state.LastApplied, cause));
+        }
+
+        return cause is null;
     }
 
     /// <summary>
@@ -89,7 +86,7 @@ internal sealed class ReplayHashes(
                 Journal = request.Journal,
                 IsAcknowledged = request.IsAcknowledged,
             };
-            _stop = (reader, position, hasher);
+            _stop = (reader, request, position, hasher);
         }
         else
         {
@@ -99,6 +96,13 @@ internal sealed class ReplayHashes(
 
     public void OnHashEnded(IActorRef reader, Exception? failure)
     {
+        if (reader.Equals(_copyWriter))
+        {
+            readers.OnReadFailed("copy", failure);
+            replica.Node.Tell(new StopRecorded(NeedsSnapshot: failure is not null));
+            return;
+        }
+
         if (_stop is not { } stop || !reader.Equals(stop.Reader))
         {
             return;
@@ -110,7 +114,107 @@ internal sealed class ReplayHashes(
             marks.Save(marks.Current with { LastStop = stop.Position with { Hash = hash } });
         }
 
-        replica.Node.Tell(new StopRecorded(NeedsSnapshot: stop.Hasher.Hash is null || !marks.AreStored));
+        var isStored = stop.Hasher.Hash is not null && marks.AreStored;
+        if (!isStored || !TrySaveCopy(stop.Request, marks.Current.LastStop!))
+        {
+            replica.Node.Tell(new StopRecorded(NeedsSnapshot: !isStored));
+        }
+    }
+
+    private Exception? FindFault(RecordedHash expected, bool isOverruled)
+    {
+        var hash = HashNow(out var failure);
+        if (failure is not null)
+        {
+            return Unchecked(expected, failure);
+        }
+
+        if (hash is not { } actual || actual.Format != expected.Hash.Format)
+        {
+            return FindFaultInOtherFormat(expected, hash);
+        }
+
+        return isOverruled || actual == expected.Hash ? null : new ReplayMismatchException(expected, actual);
+    }
+
+    private Exception? FindFaultInOtherFormat(RecordedHash expected, StateHash? replayed)
+    {
+        if (!_hasRunCommands || replayed?.Value == expected.Hash.Value)
+        {
+            return null;
+        }
+
+        // This server runs those commands for the first time. Consistency checks compare it once the formats are equal.
+        if (expected.IsOfOthers || !IsOfApplication)
+        {
+            replica.Log.Info(
+                "{Server} did not compare its state at entry {Index} with a hash of another format",
+                replica.Settings.PersistenceId, expected.Index);
+            return null;
+        }
+
+        // This build can hash the state that the previous one has left, and so compare the two in its own format.
+        if (LoadCopy(expected.Hash) is { } obstacle)
+        {
+            return new ReplayFormatException(expected, obstacle);
+        }
+
+        var stopped = HashNow(out var failure);
+        if (failure is not null)
+        {
+            return Unchecked(expected, failure);
+        }
+
+        // A build without hashes continues with the copy, which is the acknowledged state.
+        return stopped is { } original && replayed is { } actual && actual != original
+            ? new ReplayMismatchException(expected with { Hash = original }, actual)
+            : null;
+    }
+
+    // A damaged state is replaced like any other. Otherwise the node tries the whole replay again.
+    private static Exception Unchecked(RecordedHash expected, Exception failure) =>
+        failure is StateDamagedException ? failure : new ReplayUncheckedException(expected, failure);
+
+    /// <summary>Starts saving the state for a build with another format. Returns false if there is nothing to wait for.</summary>
+    private bool TrySaveCopy(RecordStop request, RecordedHash recorded)
+    {
+        // After a rollback to the first level's release, an erasure would miss the file.
+        if (!request.SavesCopy || !IsOfApplication || state.Level == GroupLevel.First || state.LastApplied != recorded.Index
+            || condition.Fault is not null || condition.IsUnavailable
+            || readers.TakeCanonicalSnapshot(out _, verb: "copy") is not { } snapshot)
+        {
+            return false;
+        }
+
+        var content = QuarantineBackup.Write(replica, state, request.Group, snapshot);
+        _copyWriter = readers.Start(replica.Files.WriteStopCopy(recorded.Hash, content), snapshot, bytesPerSecond: 0);
+        return true;
+    }
+
+    /// <summary>Replaces the state with the copy that has a hash. Returns why that has failed, or null.</summary>
+    private string? LoadCopy(StateHash hash)
+    {
+        try
+        {
+            if (replica.Files.ReadStopCopy(hash) is not { } backup)
+            {
+                return "no graceful stop has saved a copy of that state";
+            }
+
+            using (var restore = state.BeginRestore())
+            {
+                BackupRecords.ReadBlocks(backup).ForEach(restore.Add);
+                restore.Check();
+                restore.Complete();
+            }
+
+            state.NotifyRestored();
+            return null;
+        }
+        catch (Exception failure)
+        {
+            return $"it failed to load the copy of that state: {failure.Message}";
+        }
     }
 
     private bool TryRecordNow(JournalIdentity journal, bool isAcknowledged)

@@ -4,7 +4,7 @@ using Raft.Actors.Storage.Restore;
 
 namespace Raft.Actors.StateMachine.Verifying;
 
-/// <summary>Erases deleted data from the state on disk and from the quarantine.</summary>
+/// <summary>Erases deleted data from the state on disk, the copy of the last stop, and the quarantine.</summary>
 internal sealed class StateEraser(
     ReplicaContext replica, StateCondition condition, AppliedState state, StateQuarantine quarantine)
 {
@@ -34,6 +34,7 @@ internal sealed class StateEraser(
     {
         try
         {
+            replica.Files.DeleteStopCopy();
             replica.Files.DeleteQuarantine();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

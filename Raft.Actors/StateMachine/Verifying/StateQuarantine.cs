@@ -23,25 +23,9 @@ internal sealed class StateQuarantine(
             return;
         }
 
-        var backup = new QuarantineBackup(
-            replica.Settings.Group, group, state.StateMachineName, state.LastApplied, state.Version, replica.Clock.Now)
-        {
-            LogTime = state.Sessions.Time,
-            Level = state.Level,
-        };
-        var content = replica.Space.Limit(backup.Write(BlocksOf(snapshot)));
+        var content = QuarantineBackup.Write(replica, state, group, snapshot);
         var steps = replica.Files.QuarantineSnapshot(result.Term, result.Index, content);
         _quarantineWriter = readers.Start(steps, snapshot, bytesPerSecond: 0);
-
-        // This iterator defers the call to the application's Blocks method, so that it runs on the background reader's
-        // thread.
-        static IEnumerable<ReadOnlyMemory<byte>> BlocksOf(IStateMachineSnapshot view)
-        {
-            foreach (var block in view.Blocks())
-            {
-                yield return block;
-            }
-        }
     }
 
     public void OnQuarantineEnded(IActorRef reader, Exception? failure)

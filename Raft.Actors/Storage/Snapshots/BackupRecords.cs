@@ -49,6 +49,38 @@ internal sealed class BackupRecords
     /// <summary>The number of bytes that <see cref="Take"/> would return.</summary>
     public int BufferedBytes => _buffer.WrittenCount;
 
+    /// <summary>Returns the blocks of a whole backup that has one part.</summary>
+    /// <exception cref="InvalidDataException">The backup is damaged or incomplete.</exception>
+    public static List<ReadOnlyMemory<byte>> ReadBlocks(ReadOnlyMemory<byte> backup)
+    {
+        var blocks = new List<ReadOnlyMemory<byte>>();
+        var checksum = 0u;
+        var rest = backup.Span.StartsWith(Magic) ? backup[Magic.Length..] : default;
+        while (rest.Length >= PrefixBytes + sizeof(uint))
+        {
+            var payloadBytes = BinaryPrimitives.ReadUInt32LittleEndian(rest.Span[1..]);
+            var end = PrefixBytes + (int)Math.Min(payloadBytes, rest.Length - PrefixBytes - sizeof(uint));
+            checksum = Crc32C.Continue(checksum, rest.Span[..end]);
+            if (checksum != BinaryPrimitives.ReadUInt32LittleEndian(rest.Span[end..]))
+            {
+                break;
+            }
+
+            switch ((RecordKind)rest.Span[0])
+            {
+                case RecordKind.Block:
+                    blocks.Add(rest[PrefixBytes..end]);
+                    break;
+                case RecordKind.Manifest:
+                    return blocks;
+            }
+
+            rest = rest[(end + sizeof(uint))..];
+        }
+
+        throw new InvalidDataException("the file is damaged");
+    }
+
     public void Append(RecordKind kind, ReadOnlySpan<byte> payload)
     {
         var length = PrefixBytes + payload.Length;

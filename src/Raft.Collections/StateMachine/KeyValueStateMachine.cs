@@ -16,7 +16,7 @@ namespace Raft.Collections;
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule,
-    IContractSource, ICommandDescriber, ITimedStateMachine
+    IContractSource, ICommandDescriber, ITimedStateMachine, IBuiltInStateMachine
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);

@@ -12,7 +12,7 @@ namespace Raft.Locks;
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter,
-    IContractSource
+    IContractSource, IBuiltInStateMachine
 {
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.
     private static readonly byte[] ExpiryTick = CoordinationJson.Write(new KeepAlive(string.Empty));

@@ -8,7 +8,8 @@ internal sealed partial record Mutation
     private static IEnumerable<Mutation> Unchecked =>
     [
         ForProduct("unchecked: a hash that throws passes the replay check", "StateMachine/Verifying/ReplayHashes.cs",
-            "if (failure is not null)", "if (failure is StateDamagedException)")
+            "var hash = HashNow(out var failure);",
+            "var hash = HashNow(out var failure); if (failure is not (null or StateDamagedException)) { return null; }")
             with { Needs = "ledger,unversioned release" },
         ForProduct("lost files: the server stays in its group", WithoutFiles,
             "BecomeInactive(WithoutFiles);", "BecomeFollower(default);"),

@@ -9,7 +9,10 @@ internal sealed partial record Mutation
     private static IEnumerable<Mutation> Replays =>
     [
         ForProduct("replay: a different hash is accepted", "StateMachine/Verifying/ReplayHashes.cs",
-            "if (actual == expected.Hash)", "if (actual.Format == expected.Hash.Format)")
+            "isOverruled || actual == expected.Hash", "isOverruled || actual.Format == expected.Hash.Format")
+            with { Needs = "ledger,unversioned release" },
+        ForProduct("replay: another format switches the check off", "StateMachine/Verifying/ReplayHashes.cs",
+            "if (expected.IsOfOthers || !IsOfApplication)", "if (expected.IsOfOthers || expected.Index > 0)")
             with { Needs = "ledger,unversioned release" },
         ForProduct("replay: the hashes in the log are ignored", ReplayCheck, "IsAhead(agreed) ? agreed : null", "null")
             with { Needs = "ledger,unversioned release" },
@@ -23,7 +26,8 @@ internal sealed partial record Mutation
     [
         ForProduct("quarantine: a restart overwrites the archive", "StateMachine/Replica/ReplicaFiles.cs", "yield break;", "")
             with { Needs = "ledger,divergence,abandon" },
-        ForProduct("quarantine: the archive lacks a block", StateQuarantine, "view.Blocks()", "view.Blocks().Skip(1)")
+        ForProduct("quarantine: the archive lacks a block", "StateMachine/Verifying/QuarantineBackup.cs",
+            "view.Blocks()", "view.Blocks().Skip(1)")
             with { Needs = "ledger,divergence" },
         ForProduct("quarantine: an outvoted state is not saved", StateQuarantine,
             "state.Disk is not null", "state.Disk is not null || condition.Isolation is not null")

@@ -75,6 +75,16 @@ internal sealed class CheckedQuarantine : IReplicaFiles
         }
     }
 
+    public IEnumerable<long> WriteStopCopy(StateHash hash, IEnumerable<ReadOnlyMemory<byte>> content)
+    {
+        // Without a pause between the steps, a killed process leaves no file open.
+        yield return _files.WriteStopCopy(hash, content).Sum();
+    }
+
+    public byte[]? ReadStopCopy(StateHash hash) => _files.ReadStopCopy(hash);
+
+    public void DeleteStopCopy() => _files.DeleteStopCopy();
+
     public long MeasureQuarantine() => 0;
 
     public void DeleteQuarantine()

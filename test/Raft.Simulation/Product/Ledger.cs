@@ -157,6 +157,11 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     {
         private static readonly byte[] EmptyBytes = JsonSerializer.SerializeToUtf8Bytes(LedgerState.Empty);
 
+        public string Format =>
+            replica is { RewritesFormat: true } && state.Lists.Values.Any(static list => list.Any(static write => write < 0))
+                ? "changed"
+                : string.Empty;
+
         private byte[] Bytes => state.Revision == 0 ? EmptyBytes : JsonSerializer.SerializeToUtf8Bytes(state);
 
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()

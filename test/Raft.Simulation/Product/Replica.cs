@@ -71,11 +71,15 @@ internal sealed class Replica
     /// </summary>
     public (LogEntry? Before, JournalIdentity Journal)? Rewrite { get; set; }
 
+    /// <summary>Whether that build also gives the states that it has rewritten another format.</summary>
+    public bool RewritesFormat { get; set; }
+
     /// <summary>Whether the operator has turned <c>raft.integrity.check-replay</c> off.</summary>
     public bool AcceptsReplay { get; set; }
 
     public bool HasReplayMismatch =>
-        Node?.Integrity.Problem?.Contains("replay of the log differs", StringComparison.Ordinal) == true;
+        Node?.Integrity.Problem is { } problem && (problem.Contains("replay of the log differs", StringComparison.Ordinal)
+            || problem.Contains("replay of the log cannot be checked", StringComparison.Ordinal));
 
     public TimeSpan? IsolatedSince { get; set; }
 

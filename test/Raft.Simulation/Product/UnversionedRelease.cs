@@ -48,6 +48,7 @@ internal static class UnversionedRelease
         // The first view of a new process is the one that its replay check hashes.
         var random = SeededRandom.Stream(cluster.World.Seed, $"first hash of {server} at {cluster.Now.Ticks}");
         replica.FailsNextView = covered is not null && random.Chance(0.2);
+        replica.RewritesFormat = random.Chance(0.5);
         process.StartProcess();
         await cluster.DelayAsync(StopTime + run.PickDuration());
         if (isChanged)

@@ -128,10 +128,10 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     /// </summary>
     public bool IsUnreadable => Cause is PayloadException;
 
-    public bool IsReplayMismatch => Cause is ReplayMismatchException;
+    public bool IsReplayMismatch => Cause is ReplayMismatchException or ReplayFormatException;
 
     /// <summary>Whether the replay check has not passed. No entry is to blame then, so none may be skipped.</summary>
-    public bool IsOfReplayCheck => Cause is ReplayMismatchException or ReplayUncheckedException;
+    public bool IsOfReplayCheck => IsReplayMismatch || Cause is ReplayUncheckedException;
 
     public string Description => this switch
     {
@@ -142,6 +142,8 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
 
     public string Remedy => this switch
     {
+        { Cause: ReplayFormatException } => "Start this server with the previous build. Then stop it gracefully and deploy "
+            + "again, or change the format with a version (docs/operations/troubleshooting.md, Replay differs)",
         { IsReplayMismatch: true } =>
             "Start this server with the previous build and settings (docs/operations/troubleshooting.md, Replay differs)",
         { IsOfReplayCheck: true } =>

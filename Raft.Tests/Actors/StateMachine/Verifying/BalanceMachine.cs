@@ -57,6 +57,9 @@ internal sealed class BalanceMachineBuild
 /// </summary>
 internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
 {
+    /// <summary>The only format whose canonical bytes differ from those of the others.</summary>
+    public const string BinaryFormat = "till/binary";
+
     protected long Balance { get; set; }
 
     public object? Apply(in Command command)
@@ -82,6 +85,9 @@ internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
 
         public IEnumerable<ReadOnlyMemory<byte>> Blocks() =>
             isUnreadable ? throw new IOException("a transient error") : [Encoding.UTF8.GetBytes($"balance {balance}")];
+
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() =>
+            format == BinaryFormat ? [BitConverter.GetBytes(balance)] : Blocks();
 
         public void Dispose()
         {

@@ -36,6 +36,7 @@ public sealed class ErasureTests : IDisposable
             await first.GetClient("first").RequestAsync<SnapshotTaken>(new TakeSnapshot());
             Directory.CreateDirectory(_directory["first", "n1", "quarantine"]);
             await File.WriteAllTextAsync(_directory["first", "n1", "quarantine", "state.raftbackup"], Secret);
+            await File.WriteAllTextAsync(_directory["first", "n1", "stop-1.raftbackup"], Secret);
             await first.GetDictionary<string, string>("first").RemoveAsync(Secret);
             await first.GetDictionary<string, string>("second").RemoveAsync(Secret);
             await first.GetClient("echo").ApplyAsync(Secret);

@@ -74,6 +74,119 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
         await AwaitBalance(100);
     }
 
+    [Theory]
+    [InlineData("till/2", true, "replay of the log differs")]
+    [InlineData("till/2", false, "no graceful stop has saved a copy")]
+    [InlineData(BalanceMachine.BinaryFormat, true, "replay of the log differs")]
+    [InlineData(BalanceMachine.BinaryFormat, false, "no graceful stop has saved a copy")]
+    [InlineData(null, false, "no graceful stop has saved a copy")]
+    public async Task Changed_build_with_another_format_is_refused(string? format, bool isGraceful, string reason)
+    {
+        StartGroup(1);
+        await Pay(awaitsCheck: !isGraceful);
+
+        await DeployFormat(Id(1), format, fee: 3, isGraceful);
+
+        await AwaitStatus(this[1], status => status.Integrity.Problem?.Contains(reason) == true);
+        Assert.IsAssignableFrom<RaftFailure>(await ReadStale(this[1]));
+        await DeployFormat(Id(1), "till/1", fee: 0, isGraceful: true);
+        await AwaitBalance(100);
+    }
+
+    [Theory]
+    [InlineData("till/2", 0, false)]
+    [InlineData(BalanceMachine.BinaryFormat, 0, true)]
+    [InlineData(null, 3, true)]
+    public async Task Build_with_another_format_serves_the_acknowledged_state(string? format, int fee, bool isGraceful)
+    {
+        StartGroup(1);
+        await Pay(awaitsCheck: true);
+
+        await DeployFormat(Id(1), format, fee, isGraceful);
+
+        await AwaitBalance(100);
+    }
+
+    [Fact]
+    public async Task Build_with_another_format_needs_no_copy_if_it_replays_no_command()
+    {
+        StartGroup(1);
+        await Pay(awaitsCheck: true);
+        var snapshot = await Ask<SnapshotTaken>(this[1], new TakeSnapshot());
+        await Ask<object>(this[1], new VerifyReplicas());
+        await AwaitStatus(this[1], status => status.Integrity.LastCheck?.Index > snapshot.Index);
+        await Ask<object>(this[1], new VerifyReplicas());
+        await ElapseTime(TimeSpan.FromSeconds(2));
+
+        await DeployFormat(Id(1), BalanceMachine.BinaryFormat, fee: 3, isGraceful: false);
+
+        await AwaitBalance(100);
+    }
+
+    [Fact]
+    public async Task Damaged_copy_is_not_loaded()
+    {
+        StartGroup(1);
+        await Pay(awaitsCheck: false);
+
+        await DeployFormat(Id(1), BalanceMachine.BinaryFormat, fee: 3, isGraceful: true, whileStopped: () =>
+        {
+            var copy = Assert.Single(Directory.GetFiles(PathOf(Id(1)), "stop-*"));
+            var bytes = File.ReadAllBytes(copy);
+            "097"u8.CopyTo(bytes.AsSpan(bytes.AsSpan().IndexOf("balance 100"u8) + "balance ".Length));
+            File.WriteAllBytes(copy, bytes);
+            return Task.CompletedTask;
+        });
+
+        await AwaitStatus(this[1], static status => status.Integrity.Problem?.Contains("the file is damaged") == true);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public async Task Follower_with_another_format_is_checked_although_it_has_missed_a_later_check(int fee)
+    {
+        var (leader, follower, _) = await StartThree();
+        await Pay(awaitsCheck: true);
+        var index = 0L;
+
+        // The first start only receives the others' check, which then overrules the follower's own hash.
+        await DeployFormat(follower.Id, "till/1", fee: 0, isGraceful: true, whileStopped: async () =>
+        {
+            index = (await Apply(leader, "pay")).Index;
+            await AwaitStatus(leader, status => status.Integrity.LastCheck?.Index > index);
+            BuildOf(follower.Id).FailHashes(int.MaxValue, throwsInBlocks: false);
+        });
+        await AwaitStatus(this[NumberOf(follower.Id)], status => status.LastLogIndex > index + 1);
+        await DeployFormat(follower.Id, BalanceMachine.BinaryFormat, fee, isGraceful: false, whileStopped: () =>
+        {
+            BuildOf(follower.Id).FailHashes(0, throwsInBlocks: false);
+            return Task.CompletedTask;
+        });
+
+        await (fee == 0 ? AwaitBalance(200) : AwaitMismatch(this[NumberOf(follower.Id)]));
+    }
+
+    [Fact]
+    public async Task Rolling_deploy_of_another_format_passes_while_commands_are_applied()
+    {
+        var (leader, follower, other) = await StartThree();
+        await Pay(awaitsCheck: true);
+        var balance = 100;
+
+        foreach (var server in new[] { follower.Id, other.Id, leader.Id })
+        {
+            await DeployFormat(server, BalanceMachine.BinaryFormat, fee: 0, isGraceful: true, whileStopped: async () =>
+            {
+                await Apply(await LeaderAmong([.. Servers.Where(one => one.Id != server)]), "pay");
+                await ElapseTime(TimeSpan.FromSeconds(10));
+            });
+            await AwaitBalance(balance += 100);
+        }
+
+        await AwaitConsistent(400);
+    }
+
     [Fact]
     public async Task Mismatch_cannot_be_skipped_like_a_poison_command()
     {
@@ -278,6 +391,21 @@ public sealed class ReplayCheckTests(ITestOutputHelper output) : IntegrityTest(o
         {
             await AwaitStatus(server, status => (awaitsCheck ? status.Integrity.LastCheck?.Index : status.LastApplied) >= index);
         }
+    }
+
+    private async Task DeployFormat(ServerId id, string? format, long fee, bool isGraceful, Func<Task>? whileStopped = null)
+    {
+        var settings = SettingsOf(NumberOf(id), Servers.Length);
+        if (isGraceful)
+        {
+            await Ask<ShutdownComplete>(this[NumberOf(id)], new Shutdown());
+        }
+
+        await StopAsync(this[NumberOf(id)]);
+        await (whileStopped?.Invoke() ?? Task.CompletedTask);
+        BuildOf(id).Format = format;
+        BuildOf(id).Fee = fee;
+        StartServer(settings);
     }
 
     private Task<RaftStatus> AwaitMismatch(TestServer server) =>
