@@ -60,6 +60,9 @@ public static class RaftPersistence
             var store = system.Settings.Setup.Get<EntityStore.Override>() is { HasValue: true } replacement
                 ? replacement.Value.Store
                 : RaftPersistence.Get(RaftRuntime.Of(system));
+
+            // The journal starts with the first entity, which is too late to fail the host's start.
+            AdapterBindings.Check(system.Settings.Config.GetConfig(JournalPlugin));
             AkkaTimeouts.WarnIfTooShort(system, store.Group.Settings);
             SqlQueryWarning.Start(system);
             return new StoreExtension(store);

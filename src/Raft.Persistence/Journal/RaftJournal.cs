@@ -29,7 +29,14 @@ internal sealed class RaftJournal : WriteJournalBase
     {
         var system = Context.System;
         _payloads = new EntityPayloadSerializer(system, config, _group.Metrics);
-        _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
+        AdapterBindings.Check(config);
+        var adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(Self.Path.Name);
+        _encode = written =>
+        {
+            var adapted = AdaptToJournal(written);
+            AdapterBindings.CheckConversion(adapters, written.Payload, adapted.Payload, adapted.Manifest);
+            return _payloads.Write(adapted, system.Scheduler.Now.UtcTicks);
+        };
         _writes = Context.ActorOf(
             Props.Create<WriteActor>(_group).WithDeploy(Deploy.Local).WithDispatcher(WriteDispatcher), "writes");
         _eventStream = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
