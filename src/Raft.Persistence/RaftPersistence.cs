@@ -64,7 +64,7 @@ public static class RaftPersistence
             // The journal starts with the first entity, which is too late to fail the host's start.
             AdapterBindings.Check(system.Settings.Config.GetConfig(JournalPlugin));
             AkkaTimeouts.WarnIfTooShort(system, store.Group.Settings);
-            SqlQueryWarning.Start(system);
+            SqlQueryGuard.Install(system);
             return new StoreExtension(store);
         }
     }

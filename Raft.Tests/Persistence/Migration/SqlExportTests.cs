@@ -1,6 +1,6 @@
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using Akka.Event;
+using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Persistence.Sql.Query;
@@ -90,18 +90,35 @@ public sealed class SqlExportTests : IAsyncLifetime, IDisposable
         await AssertRefusedAsync(raft, new ExportTarget { Includes = id => late.Value.Wait(-1) && id == "a" }, "has changed");
     }
 
-    [Fact]
-    public async Task Application_on_raft_that_opens_the_sql_read_journal_is_warned()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Application_on_raft_cannot_use_the_sql_read_journal(bool opensItFirst)
     {
         await using var raft = Start(isOnRaft: true);
-        await JournalExport.RunAsync(raft.System, new ExportTarget());
         var inbox = new MessageInbox(raft);
-        raft.System.EventStream.Subscribe(inbox.Actor, typeof(Warning));
 
-        raft.System.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
+        // The read journal gives its journal only five seconds to start.
+        raft.Plugins.JournalFor("akka.persistence.journal.sql").Tell(new ReplayMessages(1, 1, 1, "a", inbox.Actor));
+        await inbox.NextAsync<RecoverySuccess>();
+        Action[] steps = [() => RaftPersistence.Get(raft.System), () => OpenSqlQueries(raft)];
 
-        var warning = $"{(await inbox.NextAsync<Warning>()).Message}";
-        Assert.Contains($"SQL read journal {SqlReadJournal.Identifier}", warning, Ordinal);
+        steps[opensItFirst ? 1 : 0]();
+        var refusal = Assert.Throws<RaftConfigurationException>(steps[opensItFirst ? 0 : 1]);
+
+        Assert.Contains($"The read journal {SqlReadJournal.Identifier} reads a SQL database", refusal.Message, Ordinal);
+    }
+
+    [Fact]
+    public async Task Application_on_raft_reads_sql_if_it_says_so()
+    {
+        await using var raft = Start(isOnRaft: true);
+        await (await raft.StartAsync("a")).WriteAsync("event");
+        await JournalExport.RunAsync(raft.System, new ExportTarget());
+
+        raft.System.Settings.InjectTopLevelFallback($"{SqlReadJournal.Identifier}.allow-beside-raft = on");
+
+        Assert.Equal(["a"], await raft.ToListAsync(OpenSqlQueries(raft).CurrentPersistenceIds()));
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -109,6 +126,9 @@ public sealed class SqlExportTests : IAsyncLifetime, IDisposable
     public Task DisposeAsync() => _server.DisposeAsync().AsTask();
 
     public void Dispose() => _directory.Dispose();
+
+    private static SqlReadJournal OpenSqlQueries(Application application) =>
+        application.System.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
 
     private static string ContentOf(EventEnvelope envelope) => $"{envelope.PersistenceId} {envelope.SequenceNr} {envelope.Event} "
         + $"{envelope.Timestamp} {string.Join(',', envelope.Tags.Order(StringComparer.Ordinal))}";

@@ -53,13 +53,14 @@ internal sealed class SqlCatalog : IJournalCatalog
     /// </summary>
     public IReadJournal OpenQueries()
     {
-        var id = $"{SqlQueryWarning.OwnPrefix}{_journal.Id.Replace('.', '_')}";
+        var id = $"raft-import-{_journal.Id.Replace('.', '_')}";
 
         // Both is the mode of a migration to the tag table, during which only the column has the tags of all events.
         var hasTagColumn = !_journal.Config.GetString("tag-write-mode").Equals("TagTable", StringComparison.OrdinalIgnoreCase);
         var timeout = $"{(long)Math.Ceiling(_timeout.TotalMilliseconds)}ms";
         var config = ConfigurationFactory.ParseString($"""
             class = "{SqlPlugin.Library}.Query.SqlReadJournalProvider, {SqlPlugin.Library}"
+            {SqlQueryGuard.AllowKey} = on
             plugin-id = {HoconText.Quote(id)}
             write-plugin = {HoconText.Quote(_journal.Id)}
             tag-read-mode = {(hasTagColumn ? "Csv" : "TagTable")}
