@@ -69,7 +69,7 @@ public sealed class EntityCommandTests
         }
 
         var preview = await HostCommands.RunAsync(_environment, ["backup", "restore", directory["backup"]]);
-        Assert.Contains("restart the processes that host the entities", preview.Output, Ordinal);
+        Assert.Contains("each process stops its entities", preview.Output, Ordinal);
         await app.StopAsync();
     }
 

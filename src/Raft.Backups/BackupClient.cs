@@ -93,8 +93,7 @@ public sealed class BackupClient
     /// <summary>
     /// Verifies a backup, then replaces the state of the groups of the same names with it. <b>Their current state is lost.</b>
     /// No group changes until the servers have shown that they can read and hold the states of all.
-    /// Keep clients away until the call returns, and repeat it after an interruption. Afterwards, restart the processes that
-    /// host persistent actors, because an idle actor still responds from its memory.
+    /// Keep clients away until the call returns, and repeat it after an interruption.
     /// </summary>
     /// <param name="backup">A seekable stream, positioned at the start of the backup. It is read more than once.</param>
     /// <param name="options">The options; null for the defaults.</param>

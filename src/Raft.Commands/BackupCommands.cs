@@ -198,8 +198,7 @@ internal static class BackupCommands
         .Where(static group => group.Part.LastOffset is not null)
         .SelectMany(static group => (string[])
         [
-            $"After the restore, restart the processes that host the entities of group '{group.Name}'. Until then, an idle "
-                + "entity still responds from its memory, although it can store nothing.",
+            $"After the restore, each process stops its entities of group '{group.Name}', so that they recover again.",
             $"A projection whose offset is above {group.Part.LastOffset} has seen events that are gone. Its query fails until "
                 + "you rebuild it.",
         ]);

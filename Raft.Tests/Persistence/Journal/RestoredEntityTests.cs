@@ -1,5 +1,6 @@
 using Akka.Persistence;
 using Raft.Persistence;
+using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Migration;
@@ -12,10 +13,32 @@ public sealed class RestoredEntityTests
     private const string Outdated = "recovered before its group was restored";
 
     [Fact]
-    public async Task Entity_that_outlives_a_restore_changes_nothing_even_if_the_sequence_numbers_match()
+    public async Task Idle_entity_is_stopped_after_each_restore_but_a_later_one_keeps_running()
     {
         await using SingleEntityServer server = new();
         await using var application = new Application(server.System);
+        var file = server.Directory["backup.raftbackup"];
+        var entity = await application.StartAsync("ann");
+        await entity.WriteAsync("a");
+        await server.System.Runtime.Backups.WriteAsync(file);
+
+        for (var restores = 0; restores < 2; restores++)
+        {
+            await entity.WriteAsync("wrong");
+            var stopped = entity.Actor.WatchAsync();
+            await server.System.RestoreAsync(file);
+            entity = await application.StartAsync("ann");
+
+            await stopped.WaitAsync(TimeSpan.FromSeconds(20));
+            Assert.Equal(["a"], await entity.StateAsync());
+        }
+    }
+
+    [Fact]
+    public async Task Entity_that_outlives_a_restore_changes_nothing_even_if_the_sequence_numbers_match()
+    {
+        await using SingleEntityServer server = new();
+        await using var application = StartWithoutWatcher(server);
         var file = server.Directory["backup.raftbackup"];
         var old = await application.StartAsync("ann");
         await old.WriteAsync("a");
@@ -49,7 +72,7 @@ public sealed class RestoredEntityTests
     public async Task Entity_that_recovered_in_an_empty_group_cannot_write_after_a_restore()
     {
         await using SingleEntityServer server = new();
-        await using var application = new Application(server.System);
+        await using var application = StartWithoutWatcher(server);
         var file = server.Directory["backup.raftbackup"];
         var old = await application.StartAsync("ann");
         await server.System.Runtime.Backups.WriteAsync(file);
@@ -88,5 +111,13 @@ public sealed class RestoredEntityTests
 
         await stopped.WaitAsync(EntityGroup.WaitTimeout);
         Assert.Equal(2, (await proxy.Application.RecoverAsync("ann")).Length);
+    }
+
+    /// <summary>Starts an application that learns of a restore only an hour later.</summary>
+    private static Application StartWithoutWatcher(SingleEntityServer server)
+    {
+        var settings = server.System.SettingsWith("resend-after = 1h, write-timeout = 2h, read-timeout = 2h");
+        var client = new EntityClient(settings, server.System.Client, [], server.System.ActorSystem.Scheduler);
+        return new Application(server.System.StoreWith(client));
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Raft.Persistence.Messages;
@@ -13,13 +14,25 @@ internal sealed class RecoveryEpochs
     private static readonly StrongBox<long> Unchecked = new(EntityEpoch.Any);
 
     private readonly ConditionalWeakTable<IActorRef, StrongBox<long>> _epochs = [];
+    private readonly ConcurrentDictionary<long, bool> _inUse = [];
     private long _first = EntityEpoch.Any;
+
+    /// <summary>The epochs in which an actor has recovered since <see cref="End"/> was last called for them.</summary>
+    public long[] InUse => [.. _inUse.Keys.Where(static epoch => epoch != EntityEpoch.Any)];
 
     /// <summary>Records the epoch of the events that an actor has replayed.</summary>
     public void RecordReplay(IActorRef actor, long epoch)
     {
         Interlocked.CompareExchange(ref _first, epoch, EntityEpoch.Any);
         _epochs.AddOrUpdate(actor, new StrongBox<long>(epoch));
+        _inUse.TryAdd(epoch, true);
+    }
+
+    /// <summary>Returns the actors of an epoch that has ended. A later replay in it puts it back in use.</summary>
+    public List<IActorRef> End(long epoch)
+    {
+        _inUse.TryRemove(epoch, out _);
+        return [.. _epochs.Where(entry => entry.Value.Value == epoch).Select(static entry => entry.Key)];
     }
 
     /// <summary>

@@ -39,6 +39,7 @@ internal sealed class RaftJournal : WriteJournalBase
         };
         _writes = Context.ActorOf(
             Props.Create<WriteActor>(_group).WithDeploy(Deploy.Local).WithDispatcher(WriteDispatcher), "writes");
+        Context.ActorOf(Props.Create<EpochWatcher>(_group).WithDeploy(Deploy.Local), "epochs");
         _eventStream = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
     }
 
