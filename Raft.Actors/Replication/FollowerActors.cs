@@ -69,6 +69,9 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>The follower's disk space if it last reported that it is down to its reserve; otherwise null.</summary>
     public DiskSpace? LowDisk { get; private set; }
 
+    /// <summary>Whether the replicator was told to send no entries, because of <see cref="LowDisk"/>.</summary>
+    public bool IsPaused { get; set; }
+
     /// <summary>
     /// The arrival time of the last heartbeat response, regardless of journal identity; null before the first.
     /// </summary>

@@ -84,5 +84,8 @@ internal sealed record FollowerFinished(ServerId Follower, long Term) : IFollowe
 /// <summary>Reports to the node whether a prospective member responded at its address.</summary>
 internal sealed record ServerProbed(long Term, bool HasResponded) : IFollowerReport;
 
+/// <summary>Instructs a replicator to send no more entries for now, or to resume.</summary>
+internal sealed record PauseEntries(bool IsPaused) : Akka.Event.IDeadLetterSuppression;
+
 /// <summary>Notifies a replicator of the time that its follower needs for a journal write.</summary>
 internal sealed record WriteTimeChanged(TimeSpan WriteTime) : Akka.Event.IDeadLetterSuppression;

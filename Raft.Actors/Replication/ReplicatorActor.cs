@@ -33,6 +33,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private TimeSpan _writeTime;
     private int _consecutiveFailures;
     private bool _isBackingOff;
+    private bool _isPaused;
     private bool _probeIsDue = true;
     private JournalIdentity? _journal;
     private long _finishAt = long.MaxValue;
@@ -80,6 +81,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 break;
             case WriteTimeChanged changed:
                 _writeTime = changed.WriteTime;
+                break;
+            case PauseEntries pause:
+                _isPaused = pause.IsPaused;
+                SendPending();
                 break;
             case FlushCommitIndex flush:
                 OnFlushCommitIndex(flush);
@@ -285,6 +290,16 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             {
                 RequestSnapshot();
                 return;
+            }
+
+            if (_isPaused)
+            {
+                if (_probeIsDue)
+                {
+                    Send([]);
+                }
+
+                break;
             }
 
             var entries = _reader.Slice(_log, _progress.NextIndex, _settings.MaxEntriesPerMessage, _settings.MaxBytesPerMessage);

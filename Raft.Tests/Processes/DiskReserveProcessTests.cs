@@ -40,7 +40,7 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
         // The state needs a snapshot, and the room for the next one. The first writes got further, because none existed yet.
         await WriteAgainAsync(group, BytesForState / 2 / value.Length, PutAsync);
         Assert.Contains((await group.ConvergedAsync()).Keys, key => $"{key}".Contains(stored[0], StringComparison.Ordinal));
-        AssertNoFailure(group, maxFullDisks: 0);
+        AssertNoFailure(group);
 
         async Task<bool> PutAsync(string key)
         {
@@ -83,10 +83,7 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
         // An event has 10,000 bytes, and takes up to a tenth more in the database.
         await WriteAgainAsync(group, BytesForState / (AccountApplication.Events * 11_000), PersistAsync);
         Assert.Equal($"{AccountApplication.Events}", await SendAsync(HttpMethod.Get, $"/accounts/{stored[0]}"));
-
-        // The reserve protects only the majority. A server that is slow to apply and compact gets the writes all the same, and
-        // has them in its journal, its WAL and its database at once.
-        AssertNoFailure(group, maxFullDisks: 1);
+        AssertNoFailure(group);
 
         async Task<bool> PersistAsync(string id)
         {
@@ -145,15 +142,9 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
         group.Log($"{count} writes were stored after the deletions");
     }
 
-    private static void AssertNoFailure(HostGroup group, int maxFullDisks)
+    private static void AssertNoFailure(HostGroup group) => Assert.All(group.Hosts, static host =>
     {
-        var full = group.Hosts.Where(static host => host.Output.Contains("disk is full", StringComparison.Ordinal)
-            || host.Output.Contains("No space left", StringComparison.Ordinal)).ToArray();
-
-        Assert.InRange(full.Length, 0, maxFullDisks);
-        Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
-        Assert.All(group.Hosts, static host => Assert.DoesNotContain("OutOfMemory", host.Output, StringComparison.Ordinal));
-        Assert.All(group.Hosts.Except(full), static host =>
-            Assert.DoesNotContain("will restart", host.Output, StringComparison.Ordinal));
-    }
+        Assert.False(host.HasExited);
+        Assert.DoesNotMatch("OutOfMemory|No space left|disk is full|will restart", host.Output);
+    });
 }

@@ -30,6 +30,8 @@ internal sealed partial class LeaderRole
     private readonly SkipRequests _skips;
     private readonly ForwardedCommands _forwarded;
     private readonly EvaluationQueue _evaluation;
+    private readonly DiskReserveGate _disks;
+    private readonly ReplicationPauses _pauses;
 
     /// <summary>
     /// Creates the role for a newly elected leader. The next log entry will be the first of the leader's term.
@@ -56,9 +58,10 @@ internal sealed partial class LeaderRole
         _versionGate = new CommandVersionGate(state, output, machine, health.Release, Followers);
         var reader = new LogReader(state.Settings, output.Self, (props, name) => output.Spawn(props, $"{name}-{state.Term}"));
         Types = new CommandTypeValidator(state, machine, Followers, reader);
-        var disks = new DiskReserveGate(state, machine, _leadership, Followers);
+        _pauses = new ReplicationPauses(state, output, Followers);
+        _disks = new DiskReserveGate(state, machine, _leadership, Followers);
         _evaluation = new EvaluationQueue(state, output, _leadership, proposals);
-        var validator = new ProposalValidator(state, output, machine, Types, _versionGate, disks);
+        var validator = new ProposalValidator(state, output, machine, Types, _versionGate, _disks);
         Admission = new AdmissionController(state, output, machine, _leadership, proposals, validator, _evaluation, snapshots);
         Changes = new ConfigurationChanges(
             state, output, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
@@ -195,6 +198,7 @@ internal sealed partial class LeaderRole
         CompareApplied();
         CompareReleases();
         Followers.PublishWriteTimes();
+        _pauses.Update(_disks.IsClosed);
         Clocks.Compare();
         RenewDeliveryLease();
         Drain.OnTick();

@@ -102,6 +102,11 @@ internal sealed partial class LeaderRole
     {
         var header = acknowledged.Header;
         Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
+        if (acknowledged.LowDisk is not null)
+        {
+            _pauses.Update(_disks.IsClosed);
+        }
+
         Clocks.OnHeartbeatAcknowledged(acknowledged);
         _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
         if (JournalIdentityCheck.CountsTowardQuorum(_state, _output, header))

@@ -72,6 +72,11 @@ internal sealed class LocalHealth(
                 return $"it is replaying its log, and has applied {machine.LastApplied} of {state.CommitIndex} entries";
             }
 
+            if (machine.Lag.IsBehind && state.Disk.IsBeingUsedUp(state.Disk.Space))
+            {
+                return $"it gets no entries after {state.Log.LastIndex} until its disk has room again";
+            }
+
             if (machine.Lag.IsBehind)
             {
                 return $"it applies entries more than {limit.TotalSeconds:0.#} s after another replica (raft.health.max-lag), "

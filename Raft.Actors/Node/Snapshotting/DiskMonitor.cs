@@ -31,8 +31,12 @@ internal sealed class DiskMonitor(
             return;
         }
 
+        // A state on disk takes no snapshot, but stores each entry a second time when it applies it.
+        var growth = machine.Profile.IsDurable
+            ? state.Log.EstimateSizeAfter(Math.Max(machine.LastApplied, state.Log.BaseIndex))
+            : snapshots.NextSnapshotBytes;
         state.Disk.Measure(
-            now, snapshots.NextSnapshotBytes, isStoringSnapshot: snapshots.Pending is not null,
+            now, growth, isStoringSnapshot: snapshots.Pending is not null,
             hasReserve: machine.Profile.IsDurable || !usesDatabase);
         var isNearReserve = state.Disk.Space is { } space && space.FreeBytes - space.ReserveBytes < SpareMarginBytes;
         if (isNearReserve && now >= _deleteSparesAt && segmentJournal() is { } journal)

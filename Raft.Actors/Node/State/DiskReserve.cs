@@ -26,12 +26,19 @@ internal sealed class DiskReserve(long configured, Func<(long Free, long Total)?
     /// <summary>The reserve without the room for a snapshot.</summary>
     public long BaseBytes { get; private set; }
 
+    /// <summary>
+    /// Returns whether a server has used more than a quarter of its reserve. Equal disks reach their reserve at slightly
+    /// different times, and must all get the deletions that follow. A snapshot needs half of the reserve as its margin.
+    /// </summary>
+    public bool IsBeingUsedUp(DiskSpace? space) =>
+        space is not null && space.ReserveBytes - space.FreeBytes > Math.Min(configured, space.ReserveBytes) / 4;
+
     /// <summary>Returns whether the last measurement is outdated.</summary>
     public bool IsDue(TimeSpan now) => now >= _dueAt;
 
     /// <summary>Measures the disk.</summary>
     /// <param name="now">The current time.</param>
-    /// <param name="snapshotBytes">The estimated size of the next snapshot.</param>
+    /// <param name="snapshotBytes">The estimated size of the next snapshot, or of what a state on disk has yet to store.</param>
     /// <param name="isStoringSnapshot">Whether that snapshot is being written.</param>
     /// <param name="hasReserve">Whether the server keeps a reserve on this disk.</param>
     public void Measure(TimeSpan now, long snapshotBytes, bool isStoringSnapshot, bool hasReserve = true)

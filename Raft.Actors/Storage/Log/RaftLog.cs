@@ -188,6 +188,10 @@ internal sealed class RaftLog
         return bytes;
     }
 
+    /// <summary>Estimates the size of the entries after an index in constant time, from their average size.</summary>
+    public long EstimateSizeAfter(long index) =>
+        index >= LastIndex ? 0 : (long)((double)Bytes * (LastIndex - index) / Math.Max(1, LastIndex - BaseIndex));
+
     /// <summary>Discards all entries and sets a new base index and term.</summary>
     public void Reset(long baseIndex, long baseTerm)
     {

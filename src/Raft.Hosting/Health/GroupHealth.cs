@@ -416,6 +416,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             $"{member.Label} stores no commands: {member.Status.SnapshotProblem} (docs/operations/troubleshooting.md, Full log)",
         MemberState.Full => $"Delete data, or enlarge the disk of {member.Label}",
         MemberState.Faulted => $"{member.Label} is not serving: {member.Status!.NotServing}",
+        MemberState.Lagging when member.Status!.IsDiskFull => $"Free space on the disk of {member.Label}, or enlarge it",
         MemberState.Lagging when member.Status!.SnapshotProblem is { } problem => $"{member.Label} reports: {problem}",
         MemberState.Lagging when member.Status!.Lagging is { } reason =>
             $"Wait until {member.Label} has caught up: {reason}",

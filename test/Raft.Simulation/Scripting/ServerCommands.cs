@@ -38,6 +38,10 @@ internal static class ServerCommands
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             server.Disk.FailingUntil = world.World.Now + (tokens.IsAtEnd ? Forever : tokens.TakeTime()).Ticks;
         }),
+        new("fill-disk SERVER", static (world, tokens) =>
+            world.Group.LowDisksUntil[world.Server(tokens.TakeServer(), tokens.Line).Id] = world.World.Now + Forever.Ticks),
+        new("free-disk SERVER", static (world, tokens) =>
+            world.Group.LowDisksUntil.Remove(world.Server(tokens.TakeServer(), tokens.Line).Id)),
         new("lose-state SERVER", static (world, tokens) => world.Server(tokens.TakeServer(), tokens.Line).Disk.State.Delete()),
         new("lose-chunk SERVER NUMBER", static (world, tokens) =>
         {
@@ -76,6 +80,7 @@ internal static class ServerCommands
     public static void HealAll(ScenarioWorld world)
     {
         world.Group.Network.HealAll();
+        world.Group.LowDisksUntil.Clear();
         foreach (var server in world.Group.Servers)
         {
             if (server.Disk.IsForeign)

@@ -12,8 +12,8 @@ namespace Raft.Actors.Node.Leader.LeadershipTransfers;
 /// <summary>
 /// Selects the target of a leadership transfer, and sends it <see cref="TimeoutNow"/> (dissertation 3.10). A transfer happens
 /// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, when the leader has no
-/// usable state, cannot read it, lags or has a full log while another voter is healthy, and when a healthy voter has a higher
-/// priority or is much faster.
+/// usable state, cannot read it, lags or has a full log or disk while another voter is healthy, and when a healthy voter has a
+/// higher priority or is much faster.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, NodeOutput output, StateMachineProxy machine, LocalHealth health, LeaderState leadership,
@@ -283,7 +283,16 @@ internal sealed class LeadershipTransferInitiator(
             return;
         }
 
-        if (SelectTargetIfLogIsFull() is { IsNone: false } withRoom)
+        if (state.Disk.IsBeingUsedUp(state.Disk.Space) && SelectTargetIfOthersSuffice() is { IsNone: false } withSpace)
+        {
+            output.Logger.Warning(
+                "{Server} yielded to {Target}, whose disk has room (docs/operations/troubleshooting.md, Disk full)",
+                state.Name, withSpace);
+            Attempt(withSpace);
+            return;
+        }
+
+        if (health.Snapshots.HasLogStayedFull && SelectTargetIfOthersSuffice() is { IsNone: false } withRoom)
         {
             output.Logger.Warning(
                 "{Server} yielded to {Target}, whose log has room: {Reason} (docs/operations/troubleshooting.md, Full log)",
@@ -314,12 +323,12 @@ internal sealed class LeadershipTransferInitiator(
     }
 
     /// <summary>
-    /// Selects a successor for a leader whose log stays full. A full server stores no entries, and is not healthy. The healthy
-    /// followers must therefore be a majority by themselves, or the successor could commit nothing, and would not even serve
-    /// reads.
+    /// Selects a successor for a leader whose log or disk is full. A full server stores no entries, and is not healthy. The
+    /// healthy followers must therefore be a majority by themselves, or the successor could commit nothing, and would not even
+    /// serve reads.
     /// </summary>
-    private ServerId SelectTargetIfLogIsFull() =>
-        health.Snapshots.HasLogStayedFull && followers.Members.Count(IsHealthy) >= state.Configuration.QuorumSize
+    private ServerId SelectTargetIfOthersSuffice() =>
+        followers.Members.Count(IsHealthy) >= state.Configuration.QuorumSize
             ? SelectTargetFrom(followers.Members.Where(IsHealthy))
             : default;
 

@@ -11,6 +11,9 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// </summary>
 internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers)
 {
+    /// <summary>Whether too few voters have room for writes.</summary>
+    public bool IsClosed => FindShortage() is not null;
+
     /// <summary>Returns the refusal of a client's command or upload, or null if it may be appended.</summary>
     public RaftFailure? GetRejection(Proposal proposal)
     {

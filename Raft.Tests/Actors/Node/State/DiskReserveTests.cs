@@ -19,6 +19,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
 {
     private const long Reserve = 16_000;
     private const long Low = Reserve - 1;
+    private const long HalfUsed = Reserve / 2;
     private const long BelowEstimate = 5000;
     private const long Plenty = 1 << 30;
 
@@ -97,6 +98,50 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
         await StopAsync(followers[1]);
 
         await Eventually(async () => Assert.Equal(low.Id, Assert.IsType<DiskFull>(await WriteAsync(leader)).Server));
+    }
+
+    [Fact]
+    public async Task Follower_that_uses_up_its_reserve_gets_no_writes_and_says_why()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var low = FollowersOf(leader)[0];
+        await SetFreeAsync(HalfUsed, low);
+        var last = (await StatusOf(low)).LastLogIndex;
+
+        await Apply(leader, "write");
+
+        await Eventually(async () =>
+            Assert.Contains("until its disk has room", (await StatusOf(low)).Lagging, StringComparison.Ordinal));
+        Assert.Equal(last, (await StatusOf(low)).LastLogIndex);
+        await SetFreeAsync(Plenty, low);
+        await AwaitAllApplied("write");
+    }
+
+    [Fact]
+    public async Task Removals_reach_every_server_when_all_use_up_their_reserve()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        await SetFreeAsync(HalfUsed, [.. Servers]);
+
+        await Apply(leader, "remove");
+
+        await AwaitAllApplied("remove");
+    }
+
+    [Fact]
+    public async Task Paused_follower_serves_the_majority_when_the_other_follower_stops()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        var followers = FollowersOf(leader);
+        await SetFreeAsync(HalfUsed, followers[0]);
+        await Apply(leader, new string('x', 3000));
+
+        await StopAsync(followers[1]);
+
+        await Apply(leader, "remove");
     }
 
     [Fact]
