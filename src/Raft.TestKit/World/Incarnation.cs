@@ -40,6 +40,9 @@ internal sealed class Incarnation
     /// <summary>The virtual time until which the state machine's mailbox does not run, as in a slow command.</summary>
     public long BlockedUntil { get; set; }
 
+    /// <summary>The virtual time at which the running message handler ends, if it takes time; otherwise 0.</summary>
+    public long HandlerEndsAt { get; set; }
+
     /// <summary>The clock that times the state machine's commands and queries.</summary>
     public TimeSpan ApplyTime { get; set; }
 
@@ -67,7 +70,7 @@ internal sealed class Incarnation
     public TimeSpan Work(TimeSpan now, TimeSpan duration)
     {
         var start = Math.Max(BlockedUntil, now.Ticks);
-        BlockedUntil = start + duration.Ticks;
+        HandlerEndsAt = BlockedUntil = start + duration.Ticks;
         ApplyTime += duration;
         return new TimeSpan(start);
     }

@@ -56,6 +56,13 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
 
     public override void Dispatch(ActorCell cell, Envelope envelope)
     {
+        // A handler runs in an instant, but what it sends after slow work must not arrive before that work has ended.
+        if (_world.Running is { } sender && sender.HandlerEndsAt > _world.Now)
+        {
+            _world.Schedule(new TimeSpan(sender.HandlerEndsAt - _world.Now), sender, () => Dispatch(cell, envelope));
+            return;
+        }
+
         RecordOwner(cell);
         base.Dispatch(cell, envelope);
     }

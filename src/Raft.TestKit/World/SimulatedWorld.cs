@@ -299,6 +299,7 @@ internal sealed class SimulatedWorld
         Trace.Mix(turn.Key);
         Running = turn.Incarnation;
         turn.Mailbox.Run();
+        turn.Incarnation.HandlerEndsAt = 0;
         if (turn.Incarnation.IsAlive)
         {
             Stepped?.Invoke(turn.Incarnation, turn.Path);

@@ -11,10 +11,6 @@ internal sealed class CommandSpikes(LedgerService service)
     private const string Prefix = "spike#";
     private const int Commands = 600;
 
-    // A simulated batch responds before its time has passed (Incarnation.Work), so the leader believes that it is idle. Once, as
-    // the deadlines near, it may therefore admit a client's whole backlog too late. That is one second of commands.
-    private const int MaxUnknown = 20;
-
     private static readonly TimeSpan CommandTime = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PromptTime = TimeSpan.FromSeconds(2);
@@ -73,7 +69,7 @@ internal sealed class CommandSpikes(LedgerService service)
 
         var unknown = failures.Count(static failure => failure?.Outcome == RaftOutcome.Unknown);
         var succeeded = failures.Count(static failure => failure is null);
-        if (unknown > MaxUnknown || succeeded < 0.9 * (Timeout / CommandTime) || !isServed)
+        if (unknown > Commands / 100 || succeeded < 0.9 * (Timeout / CommandTime) || !isServed)
         {
             Cluster.Report($"a spike has stopped the group; {succeeded} succeeded, and {unknown} are unknown in {group}");
         }
