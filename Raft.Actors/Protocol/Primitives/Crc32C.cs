@@ -9,6 +9,8 @@ namespace Raft.Actors.Protocol.Primitives;
 /// </summary>
 internal static class Crc32C
 {
+    public const int SectorBytes = 512;
+
     // Polynomials are stored with the coefficient of x^0 in the highest bit.
     private const uint One = 1u << 31;
     private const uint Polynomial = 0x82F63B78;
@@ -41,6 +43,31 @@ internal static class Crc32C
         }
 
         return ~checksum;
+    }
+
+    /// <summary>Fills a span with the checksums of consecutive sectors. Four at a time take hardly longer than one.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static void OfSectors(ReadOnlySpan<byte> bytes, Span<uint> checksums)
+    {
+        for (; checksums.Length >= 4; checksums = checksums[4..], bytes = bytes[(4 * SectorBytes)..])
+        {
+            var (first, second, third, fourth) = (~0u, ~0u, ~0u, ~0u);
+            for (var offset = 0; offset < SectorBytes; offset += sizeof(ulong))
+            {
+                var words = bytes.Slice(offset, (3 * SectorBytes) + sizeof(ulong));
+                first = BitOperations.Crc32C(first, BinaryPrimitives.ReadUInt64LittleEndian(words));
+                second = BitOperations.Crc32C(second, BinaryPrimitives.ReadUInt64LittleEndian(words[SectorBytes..]));
+                third = BitOperations.Crc32C(third, BinaryPrimitives.ReadUInt64LittleEndian(words[(2 * SectorBytes)..]));
+                fourth = BitOperations.Crc32C(fourth, BinaryPrimitives.ReadUInt64LittleEndian(words[(3 * SectorBytes)..]));
+            }
+
+            (checksums[0], checksums[1], checksums[2], checksums[3]) = (~first, ~second, ~third, ~fourth);
+        }
+
+        for (var sector = 0; sector < checksums.Length; sector++)
+        {
+            checksums[sector] = Of(bytes.Slice(sector * SectorBytes, SectorBytes));
+        }
     }
 
     /// <summary>Returns the checksum of two concatenated inputs, given only their checksums and the second's length.</summary>

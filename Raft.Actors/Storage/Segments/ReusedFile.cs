@@ -97,6 +97,7 @@ internal static class ReusedFile
     private static void WriteFingerprints(IFile file, int sectors, ArrayBufferWriter<byte> table)
     {
         var buffer = new byte[ReadBytes];
+        Span<uint> checksums = stackalloc uint[ReadBytes / SectorBytes];
         var length = (long)sectors * SectorBytes;
         for (var offset = 0L; offset < length; offset += ReadBytes)
         {
@@ -106,9 +107,11 @@ internal static class ReusedFile
                 throw new EndOfStreamException($"a spare segment file ends before byte {length}");
             }
 
-            for (; !old.IsEmpty; old = old[SectorBytes..])
+            var fingerprints = checksums[..(old.Length / SectorBytes)];
+            Crc32C.OfSectors(old, fingerprints);
+            foreach (var fingerprint in fingerprints)
             {
-                BinaryPrimitives.WriteUInt32LittleEndian(table.GetSpan(FingerprintBytes), Crc32C.Of(old[..SectorBytes]));
+                BinaryPrimitives.WriteUInt32LittleEndian(table.GetSpan(FingerprintBytes), fingerprint);
                 table.Advance(FingerprintBytes);
             }
         }

@@ -17,7 +17,7 @@ namespace Raft.Actors.Storage.Segments;
 internal readonly ref struct TornWrite(ReadOnlySpan<byte> file, SegmentHeader header, int end)
 {
     /// <summary>The disk's atomic write unit, in bytes.</summary>
-    public const int SectorBytes = 512;
+    public const int SectorBytes = Crc32C.SectorBytes;
 
     private readonly ReadOnlySpan<byte> _file = file;
     private readonly UnwrittenSectors _unwritten = new(ReusedFile.ReadFingerprints(file, header));
@@ -31,18 +31,9 @@ internal readonly ref struct TornWrite(ReadOnlySpan<byte> file, SegmentHeader he
     /// <param name="stored">The write as it goes to the file.</param>
     /// <param name="offset">Where it begins.</param>
     /// <param name="unwritten">The segment's unwritten sectors.</param>
-    public static bool HasAmbiguousSector(ReadOnlySpan<byte> stored, long offset, UnwrittenSectors unwritten)
-    {
-        for (var at = RestOfSector(offset); at < stored.Length; at += SectorBytes)
-        {
-            if (unwritten.NearlyMatches((offset + at) / SectorBytes, stored[at..Math.Min(at + SectorBytes, stored.Length)]))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    public static bool HasAmbiguousSector(ReadOnlySpan<byte> stored, long offset, UnwrittenSectors unwritten) =>
+        RestOfSector(offset) is var rest && rest < stored.Length
+        && unwritten.HasNearMatch((offset + rest) / SectorBytes, stored[rest..]);
 
     /// <summary>Returns whether the first bytes of a record could pass for the free space at the end of a sector.</summary>
     /// <param name="record">The unmasked record.</param>

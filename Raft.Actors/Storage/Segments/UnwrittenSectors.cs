@@ -12,6 +12,7 @@ namespace Raft.Actors.Storage.Segments;
 internal sealed class UnwrittenSectors(uint[] fingerprints)
 {
     private const int SectorBytes = TornWrite.SectorBytes;
+    private const int BatchSectors = 32;
 
     // A CRC is linear, so one flipped bit changes it by an amount that depends only on the bit's position.
     private static readonly FrozenSet<uint> SingleBitChanges = ListSingleBitChanges().ToFrozenSet();
@@ -20,10 +21,38 @@ internal sealed class UnwrittenSectors(uint[] fingerprints)
     public bool Matches(long sector, ReadOnlySpan<byte> stored) =>
         sector < fingerprints.Length ? Crc32C.Of(stored) == fingerprints[sector] : !stored.ContainsAnyExcept((byte)0);
 
-    /// <summary>Returns whether a sector <see cref="Matches"/>, or would after one flipped bit.</summary>
-    public bool NearlyMatches(long sector, ReadOnlySpan<byte> stored) => sector < fingerprints.Length
-        ? (Crc32C.Of(stored) ^ fingerprints[sector]) is var change && (change == 0 || SingleBitChanges.Contains(change))
-        : IsNearlyZero(stored);
+    /// <summary>Returns whether one of consecutive sectors <see cref="Matches"/>, or would after one flipped bit.</summary>
+    /// <param name="sector">The number of the first sector.</param>
+    /// <param name="stored">The sectors. The last may be partial only if it is not in the old content.</param>
+    public bool HasNearMatch(long sector, ReadOnlySpan<byte> stored)
+    {
+        Span<uint> buffer = stackalloc uint[BatchSectors];
+        while (sector < fingerprints.Length && !stored.IsEmpty)
+        {
+            var count = (int)Math.Min(Math.Min(BatchSectors, fingerprints.Length - sector), stored.Length / SectorBytes);
+            ArgumentOutOfRangeException.ThrowIfZero(count, nameof(stored));
+            Crc32C.OfSectors(stored, buffer[..count]);
+            foreach (var checksum in buffer[..count])
+            {
+                if ((checksum ^ fingerprints[sector++]) is var change && (change == 0 || SingleBitChanges.Contains(change)))
+                {
+                    return true;
+                }
+            }
+
+            stored = stored[(count * SectorBytes)..];
+        }
+
+        for (var at = 0; at < stored.Length; at += SectorBytes)
+        {
+            if (IsNearlyZero(stored[at..Math.Min(at + SectorBytes, stored.Length)]))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Returns whether at most one bit is set.</summary>
     public static bool IsNearlyZero(ReadOnlySpan<byte> bytes) => bytes.IndexOfAnyExcept((byte)0) is var first

@@ -26,6 +26,20 @@ public sealed class JournalChecksumTests
     }
 
     [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    [InlineData(11)]
+    public void Checksums_of_sectors_equal_those_of_each_sector_alone(int sectors)
+    {
+        var (bytes, checksums) = (new byte[sectors * Crc32C.SectorBytes], new uint[sectors]);
+        new Random(sectors).NextBytes(bytes);
+
+        Crc32C.OfSectors(bytes, checksums);
+
+        Assert.Equal(bytes.Chunk(Crc32C.SectorBytes).Select(static sector => Crc32C.Of(sector)), checksums);
+    }
+
+    [Theory]
     [MemberData(nameof(Events))]
     public void Every_flipped_bit_in_a_journal_event_is_detected(string name)
     {
