@@ -402,7 +402,7 @@ internal sealed class ConfigurationChanges(
         }
 
         var isChosen = integrity.Check is { } check && check.Source == request.Server && integrity.Dispute?.Index < check.Index;
-        return isChosen || (HasState(request.Server) && !next.Voters.Any(HasState))
+        return isChosen || (HasState(request.Server) && next.Voters.All(voter => !HasState(voter) || LacksSnapshotSource(voter)))
             ? $"server {request.Server} has the only state from which the other voters can be repaired; wait until they are"
             : null;
 
@@ -419,9 +419,14 @@ internal sealed class ConfigurationChanges(
     // nothing, not even the check that ends the dispute.
     private bool CanStoreEntries(ServerId voter) =>
         IsHealthy(voter)
+        && !LacksSnapshotSource(voter)
         && (followers.Find(voter) is not { } follower
             || followers.MatchIndexOf(follower) >= state.CommitIndex
             || !integrity.IsDisputedBy(voter, followers.JournalOf(follower)));
+
+    // A leader whose own state awaits a repair has no snapshot to send.
+    private bool LacksSnapshotSource(ServerId voter) =>
+        !integrity.IsTrusted && followers.Find(voter) is { } follower && followers.MatchIndexOf(follower) < state.Log.BaseIndex;
 
     /// <summary>
     /// Returns whether a voter responds to heartbeats with the journal recorded in the configuration. The leader always
