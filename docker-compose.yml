@@ -1,4 +1,4 @@
-# Three servers that discover one another and bootstrap their group automatically, each with its own container and volume.
+# Three servers that discover one another and form a group, each with its own container and volume.
 # HTTP is published on ports 8080, 8081 and 8082, on loopback only, because it has no authentication.
 #   docker-compose up --build
 #   curl -X PUT --data-binary hello http://127.0.0.1:8080/kv/greeting
@@ -58,6 +58,21 @@ services:
       disable: true
     volumes: ["certificates:/certificates", "authority:/authority"]
 
+  # Lets the new cluster serve, and remembers that. Servers that later lose their volumes wait for a restore.
+  init:
+    image: raftakka-host
+    build:
+      context: .
+      dockerfile: Raft.Host/Dockerfile
+    entrypoint: ["sh", "-c"]
+    command: ["[ -e /data/done ] || { dotnet Raft.Host.dll init --wait 300 && touch /data/done; }"]
+    network_mode: service:n1
+    depends_on: [n1, n2, n3]
+    restart: "no"
+    healthcheck:
+      disable: true
+    volumes: ["init:/data"]
+
   n1:
     <<: *node
     hostname: n1
@@ -114,3 +129,4 @@ volumes:
   backups:
   certificates:
   authority:
+  init:

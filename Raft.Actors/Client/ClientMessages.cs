@@ -77,5 +77,8 @@ internal sealed record WatchPoll(long Number, long From, ChangeSource Source)
 /// </summary>
 internal sealed record ServerRequest(int Position, object Request) : INoSerializationVerificationNeeded;
 
+/// <summary>Lets a client join another cluster. The simulation sends it, instead of restarting the client's process.</summary>
+internal sealed record ForgetCluster : INoSerializationVerificationNeeded;
+
 /// <summary>Sends a request once to the server with an address, which responds to the sender.</summary>
 internal sealed record AddressedRequest(string Address, IRaftRequest Request) : INoSerializationVerificationNeeded;

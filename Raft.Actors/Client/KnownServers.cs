@@ -10,13 +10,13 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     // all servers in turn.
     private static readonly TimeSpan AvoidancePeriod = TimeSpan.FromSeconds(30);
 
-    // The delay before a leader that contradicts the client's view is accepted. It is longer than a deposed leader needs to
-    // step down, and longer than a few rounds of probes.
-    private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(10);
+    // The delay before a leader with an older term than the client knows is accepted. It is longer than a deposed leader
+    // needs to step down, and longer than a few rounds of probes.
+    private static readonly TimeSpan OlderTermDelay = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
 
-    // The group identity that each responding server, or its leader for it, has last reported. Empty servers have none.
+    // The group identity that each responding server has last reported. Empty servers have none.
     private readonly Dictionary<string, GroupIdentity> _reportedIdentities = [];
     private readonly string _localAddress = localAddress.ToString();
     private ImmutableArray<string> _members = [];
@@ -26,6 +26,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     private bool _hasLocalServerReported;
     private bool _isLocalServerDown;
     private bool _hasLocalServerHadData;
+    private bool _isProvisional;
 
     /// <summary>
     /// Whether the leader's configuration replaces the contacts. False if the contacts are maintained externally, by
@@ -37,8 +38,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     public string? Leader { get; private set; }
 
     /// <summary>
-    /// The group's identity, which changes when it is bootstrapped again; none until a leader or the local server has reported
-    /// it. Each request names it (<see cref="GroupBoundRequest"/>).
+    /// The group's identity; none until a leader or the local server has reported it. Each request names it
+    /// (<see cref="GroupBoundRequest"/>).
     /// </summary>
     public GroupIdentity Identity { get; private set; }
 
@@ -81,21 +82,22 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     private bool IsWaitingForLocalServer => Identity.IsNone && !_isLocalServerDown && ExpectsLocalServer;
 
     /// <summary>
-    /// Whether only the local server can change <see cref="Identity"/>. That holds even while it fails, because its process would
-    /// otherwise leave its group over a fault of the disk.
+    /// Whether no leader can change <see cref="Identity"/>. A group that has only waited for its operator does not bind a client
+    /// without a server, because the operator may yet bring the real cluster back.
     /// </summary>
-    private bool IsBoundToLocalServer => _hasLocalServerHadData || IsLocalServerMember;
+    private bool IsBound => !Identity.IsNone && (_hasLocalServerHadData || !_isProvisional);
+
+    /// <summary>The address of a server of another cluster; null if none has responded.</summary>
+    public string? ForeignAddress => Current.FirstOrDefault(IsForeign);
 
     /// <summary>Returns whether an address is that of the client's own process.</summary>
     public bool IsLocal(string address) => address == _localAddress;
 
     /// <summary>
     /// Returns whether an address now belongs to another group of the same name, as when a dead server's IP address is reused.
-    /// Once no server of the known group responds any more, a client without a server may take the other one for its successor.
     /// </summary>
-    public bool IsForeign(string address) => !Identity.IsNone
-        && _reportedIdentities.TryGetValue(address, out var reported) && reported != Identity
-        && (IsBoundToLocalServer || _reportedIdentities.ContainsValue(Identity));
+    public bool IsForeign(string address) =>
+        IsBound && _reportedIdentities.TryGetValue(address, out var reported) && reported != Identity;
 
     /// <summary>Chooses the server for a call's next attempt; null if no server is known.</summary>
     public string? SelectServer(ClientCall call, TimeSpan now)
@@ -209,18 +211,12 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return;
         }
 
+        var wasBound = IsBound;
         _contradictedSince = null;
         Leader = address;
         Identity = identity;
         _term = status.Term;
-
-        // Followers are rarely probed. Each counts as responding until its probe fails, or a stranger at the leader's address
-        // would pass for the group's successor.
-        foreach (var member in status.Configuration.Servers)
-        {
-            _reportedIdentities.TryAdd(member.Address, identity);
-        }
-
+        _isProvisional = status.Configuration.IsAwaitingRestore && !wasBound;
         if (FollowsMembership)
         {
             // A nonvoter may be lagging or distant, so it receives requests only if it is listed in the contacts.
@@ -238,22 +234,17 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     private bool MayAdoptLeader(string address, RaftStatus leader, TimeSpan now)
     {
-        var isOtherGroup = !Identity.IsNone && leader.Identity != Identity;
-        if (isOtherGroup && IsBoundToLocalServer)
+        if (IsBound && leader.Identity != Identity)
         {
             return false;
         }
 
-        // A leader with an older term may have been deposed, and one with another identity may only have got a dead member's
-        // address. Such a leader is accepted, as this group after a restore or a new bootstrap, only if no known member responds
-        // within the takeover delay. There is nothing to wait for if every member's address already leads to the other group.
-        var contradicts = isOtherGroup
-            ? Current.Any(member => _reportedIdentities.GetValueOrDefault(member) != leader.Identity)
-            : leader.Term < _term && address != Leader;
-        if (contradicts)
+        // A leader with an older term may have been deposed. It is accepted, as this group after a rollback of its disks, only
+        // if no known member responds for a while.
+        if (leader.Identity == Identity && leader.Term < _term && address != Leader)
         {
             _contradictedSince ??= now;
-            if (now - _contradictedSince.Value < TakeoverDelay)
+            if (now - _contradictedSince.Value < OlderTermDelay)
             {
                 return false;
             }
@@ -281,9 +272,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         {
             if (!Identity.IsNone && own != Identity)
             {
-                Leader = null;
-                _members = [];
-                _term = 0;
+                Forget();
             }
 
             Identity = own;
@@ -302,6 +291,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// </summary>
     public void RecordResponse(ClientCall call, IActorRef sender)
     {
+        _isProvisional = _isProvisional && call.Request is not (Apply or Read or ReadChanges);
         if (!call.ProvesLeader || sender.IsNobody())
         {
             return;
@@ -338,6 +328,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             Leader = null;
         }
     }
+
+    /// <summary>Forgets the group, and starts again from the contacts.</summary>
+    public void Forget() => (Identity, Leader, _members, _term) = (default, null, [], 0);
 
     /// <summary>Returns whether a server has recently failed to respond.</summary>
     public bool IsAvoided(string address, TimeSpan now) => _avoidedUntil.TryGetValue(address, out var until) && now < until;

@@ -202,7 +202,6 @@ internal sealed partial class RaftClientActor
         }
 
         var before = _servers.Current;
-        var identity = _servers.Identity;
         var wasForeign = _servers.IsForeign(address);
         _servers.RecordStatus(address, status, Now);
         if (_servers.IsForeign(address))
@@ -225,13 +224,6 @@ internal sealed partial class RaftClientActor
 
         _isViewSuspect = false;
         WatchLeader();
-        if (!identity.IsNone && identity != _servers.Identity)
-        {
-            _logger.Warning(
-                "Group {Group} was bootstrapped again: its identity changed from {Old} to {New}, and its leader is {Leader}",
-                _settings.Group, identity, _servers.Identity, address);
-        }
-
         if (before.Except(_servers.Current).ToArray() is [_, ..] removed)
         {
             _logger.Info(

@@ -104,6 +104,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
             case ServerRequest:
                 break;
+            case ForgetCluster:
+                _servers.Forget();
+                MarkViewSuspect();
+                break;
             case ReplyReceived { Request: Probe probe } received:
                 OnProbeEnded(probe, received.Response);
                 break;
@@ -247,7 +251,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         ExtendIfWaiting(call);
         if (address is null)
         {
-            OnFailure(call, new Unavailable("no server of the group is currently known"));
+            OnFailure(call, new Unavailable(_servers.ForeignAddress is { } foreign
+                ? $"a server of another cluster responds at {foreign}. If that cluster has replaced the one that this process "
+                    + "has used, restart the process"
+                : "no server of the group is currently known"));
             return;
         }
 

@@ -86,11 +86,22 @@ internal sealed class PeerValidator(NodeState state, NodeOutput output)
 
         var local = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
         return _filter.GetRejection(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, local)
+            ?? CheckSoloBootstrap(message.Header)
             ?? CheckStateMachineName(message.Header)
             ?? (message is AppendEntries append && EntryRules.GetValidationError(append) is { } invalidReason
                 ? new PeerRefusal(PeerRefusalKind.Malformed, invalidReason)
                 : null);
     }
+
+    // The leader of a cluster whose dead member had this address and id may get here before the bootstrap is durable.
+    private PeerRefusal? CheckSoloBootstrap(PeerHeader header) =>
+        state.Identity.Group.IsNone && !header.Identity.Group.IsNone
+        && state.Settings.InitialConfiguration.Voters is [var alone] && alone == state.Self
+            ? new PeerRefusal(
+                PeerRefusalKind.Identity,
+                "it belongs to an existing group, but raft.servers lists only this server, which therefore starts a group of its "
+                + "own. To join, list the other servers too, and start this one with an empty directory")
+            : null;
 
     private PeerRefusal? CheckStateMachineName(PeerHeader header) =>
         state.Identity.Build is { } localBuild && header.Identity is { StateMachine: not 0 and var peerStateMachine }

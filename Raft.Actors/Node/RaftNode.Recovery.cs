@@ -24,6 +24,7 @@ internal sealed partial class RaftNode
     {
         _recovery.Validate();
         _state.Journal.Recovered(_state.Log.LastIndex);
+        _state.Init.OnRecovered(_state.Configuration);
         _machine.OnRecovered();
         _snapshots.Start();
         _storageRepair.Start();

@@ -102,6 +102,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             WallClock = () => clock.Now,
             SkippedTime = environment.SkippedTime,
             SupportedLevel = environment.SupportedLevel,
+            Init = environment.Init,
         };
         var output = _output = new ActorOutput(this, Context);
         _termination = new NodeTermination(output);

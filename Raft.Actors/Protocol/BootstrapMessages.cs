@@ -28,8 +28,8 @@ internal sealed record RequestBootstrapVote(PeerHeader Header, Configuration Con
 /// <param name="Refusal">The reason why the vote was refused; null if it was granted.</param>
 internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal) : IPeerResponse
 {
-    /// <summary>Whether the voter archives the group's log, so that the store may have a predecessor of the group.</summary>
-    [Key(1)] public bool IsLogArchived { get; init; }
+    /// <summary>Whether the new group must wait: the voter requires <c>init</c>, or its store may have a predecessor.</summary>
+    [Key(1)] public bool MustWait { get; init; }
 
     /// <summary>The highest <see cref="GroupLevel"/> that the voter supports.</summary>
     [Key(2)] public int SupportedLevel { get; init; } = GroupLevel.First;

@@ -52,7 +52,7 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
 {
     /// <summary>The reason with which a restore that <see cref="IsForWaitingGroup"/> is refused.</summary>
     public const string NoLongerWaits =
-        "the group no longer waits, because another restore or 'archive start-empty' has opened it meanwhile, and its new writes "
+        "the group no longer waits, because another restore or 'raftctl init' has opened it meanwhile, and its new writes "
         + "would be lost. See 'raftctl status'";
 
     /// <summary>
@@ -80,9 +80,9 @@ internal sealed record OpenGroup(GroupIdentity Group) : IRaftRequest
 {
     /// <summary>The reason with which a group refuses requests until then.</summary>
     public const string Reason =
-        "the group is new, and waits to learn whether it replaces a lost one. If its log archive has a predecessor, run "
-        + "'raftctl archive restore --latest', or 'raftctl archive start-empty' (docs/operations/backup.md). If the "
-        + "application cannot start without its data, start it with Raft__Rescue=true first";
+        "the group is new, and waits until you restore it or run 'raftctl init'; see 'raftctl status' "
+        + "(docs/operations/deployment.md, New cluster). If the application cannot start without its data, start it with "
+        + "Raft__Rescue=true first";
 }
 
 /// <summary>Discards an upload, unless it has been completed. The request is idempotent.</summary>

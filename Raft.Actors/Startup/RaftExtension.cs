@@ -103,7 +103,7 @@ public sealed class RaftExtension : IExtension
             RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),
             Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
         };
-        var (node, discoveryOf) = Process.Connect(environment, FindCluster(settings));
+        var (node, discoveryOf) = Process.Connect(environment, FindCluster(settings), Locate(settings, directory));
         ValidateFrameSize(settings);
         if (Interlocked.Exchange(ref _hasCheckedRemoting, 1) == 0)
         {
@@ -167,6 +167,16 @@ public sealed class RaftExtension : IExtension
                 ? server with { Address = _system.Provider.DefaultAddress.ToString() }
                 : server),
     ]);
+
+    private StorageLocation Locate(RaftSettings settings, string directory)
+    {
+        var storage = GroupSections.Read(_system.Settings.Config, settings.Group, RaftStorageSettings.Read);
+        var isOwnJournal = settings.Journal.Plugin == RaftStorage.JournalPlugin(settings.Group);
+        var key = isOwnJournal ? $"{Path.GetDirectoryName(directory)}|{storage.ConnectionString}" : settings.Journal.Plugin;
+        return isOwnJournal && storage.Provider != StorageProvider.Postgres
+            ? new(key, Path.Combine(directory, settings.ServerId.Value), Disks.FindEphemeralKind(directory))
+            : new(key, Directory: null, EphemeralKind: null);
+    }
 
     private (Func<ClusterView> View, Action<string> Down)? FindCluster(RaftSettings settings)
     {

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Raft.Actors.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Node.Elections;
+using Raft.Actors.Node.State;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;
@@ -19,6 +21,7 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
 {
     private readonly ConcurrentDictionary<string, DiscoveryReport> _reports = new();
     private readonly ConcurrentDictionary<string, Func<IEnumerable<string>>> _contacts = new();
+    private readonly ConcurrentDictionary<string, (string Storage, InitRule Rule)> _initRules = new();
 
     public ElectionRateLimiter Elections { get; } = new();
 
@@ -35,9 +38,11 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
     /// <summary>Completes a node's environment, and returns it with a function that creates its discovery's.</summary>
     /// <param name="environment">The node's environment, with the transport's resolver.</param>
     /// <param name="cluster">The Akka.Cluster in which servers are discovered; null if there is none.</param>
+    /// <param name="storage">Where the server's data is; the default for a simulated disk.</param>
     /// <exception cref="RaftConfigurationException">The settings of discovery are invalid.</exception>
     public (RaftEnvironment Node, Func<IActorRef, DiscoveryEnvironment> DiscoveryOf) Connect(
-        RaftEnvironment environment, (Func<ClusterView> View, Action<string> Down)? cluster = null)
+        RaftEnvironment environment, (Func<ClusterView> View, Action<string> Down)? cluster = null,
+        StorageLocation? storage = null)
     {
         var settings = environment.Settings;
         if (settings.Discovery.Hosts.Length > 0)
@@ -51,12 +56,33 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
             Settings = settings,
             Peers = resolver,
             ListensBeforeBootstrap = true,
+            Init = AddInitRule(settings, storage ?? new(string.Empty, Directory: null, EphemeralKind: null)),
             Elections = Elections,
             LogCache = LogCache,
             EarlySnapshots = EarlySnapshots,
         };
         return (node, supervisor =>
             CreateDiscovery(settings, supervisor, resolver, cluster) with { Report = found => _reports[settings.Group] = found });
+    }
+
+    private static bool IsLoopback(string? host) =>
+        host is null || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));
+
+    private InitRule AddInitRule(RaftSettings settings, StorageLocation storage)
+    {
+        var isTrial = !settings.IsDeployed && IsLoopback(address().Host);
+        var rule = new InitRule(settings.AutoInit || isTrial, FindNeighbours)
+        {
+            Directory = storage.Directory,
+            EphemeralKind = storage.EphemeralKind,
+        };
+        _initRules[settings.Group] = (storage.Key, rule);
+        return rule;
+
+        IEnumerable<InitRule> FindNeighbours() => _initRules
+            .Where(other => other.Key != settings.Group && other.Value.Storage == storage.Key)
+            .Select(static other => other.Value.Rule);
     }
 
     private DiscoveryEnvironment CreateDiscovery(
@@ -82,3 +108,9 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
         return new(settings with { Discovery = ListedServers.Settings }, supervisor, listed.GetView, resolver, static _ => { });
     }
 }
+
+/// <summary>Where a server keeps its data.</summary>
+/// <param name="Key">A string that is equal for the groups that share a root directory and a database. It may be secret.</param>
+/// <param name="Directory">The server's directory; null if its journal is elsewhere.</param>
+/// <param name="EphemeralKind">See <see cref="InitRule.EphemeralKind"/>.</param>
+internal sealed record StorageLocation(string Key, string? Directory, string? EphemeralKind);

@@ -75,6 +75,7 @@ public sealed class ApplicationClusterTests(ITestOutputHelper output) : Akka.Tes
         var extractor = HashCodeMessageExtractor.Create(10, static message => (message as Locate)?.Id);
         var sharding = new ShardOptions { StateStoreMode = StateStoreMode.DData };
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.Services
             .AddAkka("app", akka => akka

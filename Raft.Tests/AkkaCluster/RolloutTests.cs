@@ -110,6 +110,7 @@ public sealed class RolloutTests : IAsyncLifetime, IDisposable
     private async Task<IHost> StartAsync(int number, Action<RaftBuilder> configure, params string[] settings)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Configuration.AddConfiguration(
             RaftConfigurationTests.Of([$"ServerId=n{number}", $"Storage:Directory={_directory.Path}", .. settings]));
         builder.Services

@@ -188,6 +188,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         public Task StartAsync(int server) => Task.Run(() =>
         {
             var builder = CreateBuilder();
+            builder.Configuration["Raft:AutoInit"] = "true";
             builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(
                 $"ServerId=n{server}",
                 $"Servers={string.Join(',', _ports.Select(static (port, id) => $"n{id}@127.0.0.1:{port}"))}",
@@ -258,6 +259,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         private static WebApplicationBuilder CreateBuilder()
         {
             var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+            builder.Configuration["Raft:AutoInit"] = "true";
             builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
             return builder;
         }

@@ -191,6 +191,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         public Shop()
         {
             var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+            builder.Configuration["Raft:AutoInit"] = "true";
             builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
             builder.Configuration.AddConfiguration(Settings("counter"));
             builder.Services.AddRouting().AddAkka("shop", static _ => { }).AddRaft(raft => raft

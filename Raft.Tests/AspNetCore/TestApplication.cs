@@ -15,7 +15,7 @@ internal static class TestApplication
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { EnvironmentName = environment });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(raftSettings));
+        builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(["AutoInit=true", .. raftSettings]));
         builder.Services.AddRouting();
         return builder;
     }

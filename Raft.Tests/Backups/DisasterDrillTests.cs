@@ -54,6 +54,7 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
     internal static int RunServer()
     {
         var builder = WebApplication.CreateSlimBuilder();
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Logging.AddFilter("Microsoft", LogLevel.Warning);
         builder.Services.AddRaft(AddGroups);
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));

@@ -47,6 +47,7 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
         builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
         {
             ["Raft:ServerId"] = $"n{server}",
+            ["Raft:AutoInit"] = "true",
             ["Raft:Servers"] = string.Join(',', _ports.Select(static (port, id) => $"n{id}@127.0.0.1:{port}")),
             ["Raft:Storage:Directory"] = _directory.Path,
             ["Raft:Hocon"] = "akka.stdout-loglevel = OFF",

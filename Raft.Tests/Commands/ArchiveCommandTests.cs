@@ -85,12 +85,12 @@ public sealed class ArchiveCommandTests : IDisposable
         Directory.Delete(_directory["data"], recursive: true);
         await using var app = await StartAsync();
         await Poll.UntilPassedAsync(async () =>
-            Assert.Contains("archive start-empty", (await HostCommands.RunAsync(_environment, "status")).Output));
+            Assert.Contains("init --ignore-archive", (await HostCommands.RunAsync(_environment, "status")).Output));
 
         Assert.Contains("(open)", await RunAsync("archive", "list"));
-        await RefuseAsync("--yes", "archive", "start-empty");
-        Assert.Equal("shelf: started\n", await RunAsync("archive", "start-empty", "--yes"));
-        Assert.Equal("no group was waiting\n", await RunAsync("archive", "start-empty", "--yes"));
+        await RefuseAsync("--ignore-archive", "init", "--force");
+        Assert.Equal("shelf: initialized\n", await RunAsync("init", "--ignore-archive", "--force"));
+        Assert.Equal("no group was waiting\n", await RunAsync("init", "--ignore-archive", "--force"));
     }
 
     [Fact]

@@ -83,7 +83,7 @@ public sealed class BackupCommandTests : IDisposable
     {
         _environment["Raft__Backup__Url"] = $"s3://bucket?endpoint=http://127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         await using var app = await StartAsync();
-        await RunAsync("archive", "start-empty", "--yes");
+        await RunAsync("init", "--ignore-archive", "--force");
 
         await NotesOf(app).SetAsync("note", "good");
 

@@ -7,7 +7,6 @@ public sealed class SignalTests
 {
     [Theory]
     [InlineData("archive restore --latest --yes")]
-    [InlineData("archive start-empty --yes")]
     [InlineData("archive close --timeline name")]
     [InlineData("archive base")]
     [InlineData("backup create file")]

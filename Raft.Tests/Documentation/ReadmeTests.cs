@@ -95,6 +95,7 @@ public sealed class ReadmeTests
     private static string HostedHocon(TemporaryDirectory directory, int port) => $$"""
         raft {
           server-id = n1
+          auto-init = on
           servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:{{port}}" } ]
           heartbeat-timeout = 100ms
           election-timeout = 100ms

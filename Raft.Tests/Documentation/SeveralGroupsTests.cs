@@ -90,6 +90,7 @@ public sealed class SeveralGroupsTests : IDisposable
     private Dictionary<string, string?> ServerSettings(string cluster, int port) => new()
     {
         ["Raft:ServerId"] = "n1",
+        ["Raft:AutoInit"] = "true",
         ["Raft:Servers"] = $"n1@127.0.0.1:{port}",
         ["Raft:Storage:Directory"] = _directory[cluster],
     };

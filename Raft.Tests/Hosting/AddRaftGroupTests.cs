@@ -116,6 +116,7 @@ public sealed class AddRaftGroupTests
     private static IHost Build(string[] settings)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(settings));
         builder.Services.AddRaft(static raft => raft
             .AddGroup("north", static () => new Echo("north"), typeof(Greeting))

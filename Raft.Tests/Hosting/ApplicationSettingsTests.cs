@@ -168,7 +168,7 @@ public sealed class ApplicationSettingsTests : IDisposable
         builder.Services.AddAkka("app", akka => akka.AddHocon(config, HoconAddMode.Prepend).AddSetup(log));
         if (configure is not null)
         {
-            var storage = $"raft.storage.directory = {HoconText.Quote(_directory.Path)}";
+            var storage = $"raft {{ auto-init = on, storage.directory = {HoconText.Quote(_directory.Path)} }}";
             builder.Services.AddRaft(raft => configure(raft.AddHocon(storage)));
         }
 

@@ -16,6 +16,7 @@ public sealed class HealthCheckTests
     {
         using var directory = new TemporaryDirectory();
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Services.AddRaft(raft => raft
             .AddHocon(
                 ConfigurationFactory.ParseString($$"""

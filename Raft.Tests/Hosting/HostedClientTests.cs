@@ -50,6 +50,7 @@ public sealed class HostedClientTests
     private static IHost Build(Config hocon)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Services
             .AddAkka("raft", akka => akka.AddHocon(hocon, HoconAddMode.Prepend))
             .AddRaft(static raft => raft

@@ -64,6 +64,7 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         for (var i = 0; i < 3; i++)
         {
             var builder = WebApplication.CreateSlimBuilder();
+            builder.Configuration["Raft:AutoInit"] = "true";
             builder.Logging.ClearProviders();
             builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
             {

@@ -309,7 +309,7 @@ public sealed class RaftBuilderTests : IDisposable
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new()
         {
             EnvironmentName = environment,
-            Args = [.. settings.Select(static setting => $"Raft:{setting}")],
+            Args = ["Raft:AutoInit=true", .. settings.Select(static setting => $"Raft:{setting}")],
         });
         AddAkka(builder.Services.AddRaft(configure));
         return builder.Build();

@@ -59,6 +59,7 @@ public sealed class SeveralGroupsTests
     private static IHost Build(Config hocon)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Services.AddSingleton<Worker>().AddHostedService(static provider => provider.GetRequiredService<Worker>());
         builder.Services.AddRaft(raft => raft
             .UseApplicationActorSystem("raft")

@@ -89,6 +89,7 @@ public sealed class StopOrderTests
             raft {
               group = g
               server-id = n1
+              auto-init = on
               servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:{{port}}" } ]
               storage.directory = {{HoconText.Quote(directory)}}
             }

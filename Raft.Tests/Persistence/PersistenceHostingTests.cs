@@ -217,6 +217,7 @@ public sealed class PersistenceHostingTests : IDisposable
             """;
         var builder = new HostApplicationBuilder();
         builder.Logging.ClearProviders();
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Services.AddRaft(raft);
         builder.Services.AddHealthChecks();
         builder.Services.AddAkka("application", akka => akka.AddHocon($"{Settings}\n{hocon}", HoconAddMode.Prepend));

@@ -21,6 +21,9 @@ internal sealed record HostOptions
 
     public ImmutableDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>Whether the process gets <c>Raft__AutoInit</c>, which 0.3.0 does not know.</summary>
+    public bool AutoInit { get; init; } = true;
+
     /// <summary>The assembly to run.</summary>
     public string Assembly { get; init; } = "Raft.Host.dll";
 
@@ -129,6 +132,11 @@ internal sealed class HostProcess : IDisposable
         foreach (var name in start.Environment.Keys.Where(static name => name.StartsWith("RAFT_TEST_", StringComparison.Ordinal)))
         {
             start.Environment.Remove(name);
+        }
+
+        if (Options.AutoInit)
+        {
+            start.Environment["Raft__AutoInit"] = "true";
         }
 
         foreach (var (name, value) in Options.Environment)

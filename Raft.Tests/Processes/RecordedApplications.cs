@@ -111,6 +111,7 @@ internal static class RecordedApplications
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings
         {
             DisableDefaults = true,
+            EnvironmentName = Environments.Development,
             Args = ["Raft:ServerId=one", $"Raft:Servers:one={Address}", $"Raft:Storage:Directory={directory.Path}"],
         });
         builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));

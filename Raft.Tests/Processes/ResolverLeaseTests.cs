@@ -67,6 +67,7 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
                 raft {
                   group = locks
                   server-id = n1
+                  auto-init = on
                   servers = [ { id = n1, address = "{{address}}" } ]
                   storage.directory = "{{directory}}"
                 }

@@ -10,6 +10,7 @@ rm -rf data
 start() {
     "$program" --contentRoot="$PWD/service" --urls="http://127.0.0.1:513$1" \
         --Cluster:Host=127.0.0.1 --Cluster:Port="414$1" --Cluster:Seeds=127.0.0.1:4141,127.0.0.1:4142,127.0.0.1:4143 \
+        --Raft:AutoInit=true \
         --Raft:ServerId="s$1" --Raft:Servers=s1@127.0.0.1:4131,s2@127.0.0.1:4132,s3@127.0.0.1:4133 >> "s$1.log" 2>&1 &
     pids[$1]=$!
 }

@@ -92,6 +92,7 @@ public static class RaftResourceExtensions
                 .WithEnvironment("Raft__ServerId", "n" + number)
                 .WithEnvironment("Raft__Servers", list)
                 .WithEnvironment("Raft__Storage__Directory", Path.Combine(builder.AppHostDirectory, "data", name))
+                .WithEnvironment("Raft__AutoInit", "true")
                 .WithEnvironment("DOTNET_ENVIRONMENT", builder.Environment.EnvironmentName)
 
                 // Aspire kills a process about 12 s after SIGTERM. Leadership is transferred only after the hosted services

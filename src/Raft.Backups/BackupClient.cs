@@ -198,7 +198,7 @@ public sealed class BackupClient
 
             // A group that has waited for its restore serves only after all groups are replaced.
             await ForEachAsync(RaftOutcome.Unknown, plan => plan.Configuration.IsAwaitingRestore
-                ? plan.Target.OpenAsync(plan.Configuration.Identity, options.RetryTimeout, cancellationToken)
+                ? GroupInit.OpenAsync(plan.Target.Client, plan.Configuration.Identity, options.RetryTimeout, cancellationToken)
                 : Task.CompletedTask).ConfigureAwait(false);
         }
 

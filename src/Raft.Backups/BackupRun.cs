@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Snapshots;
 

@@ -5,7 +5,6 @@ namespace Raft.Backups;
 /// <summary>Backs up a group as a snapshot of its state machine, whether that is in memory or on disk.</summary>
 internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClient> client)
 {
-    private static readonly TimeSpan OpenPollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan StatusPollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan OwnServerTimeout = TimeSpan.FromSeconds(3);
 
@@ -64,33 +63,6 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
 
             await time.DelayAsync(StatusPollInterval, cancellationToken).ConfigureAwait(false);
         }
-    }
-
-    /// <summary>Lets the group serve if it is waiting for a restore, and returns whether it was.</summary>
-    /// <exception cref="RaftRequestException">No leader has committed that in time, or the group was replaced.</exception>
-    public async Task<bool> OpenAsync(GroupIdentity identity, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var time = Client.Environment.Time;
-        var startedAt = time.GetTimestamp();
-        for (var wasWaiting = false; time.GetElapsedTime(startedAt) < timeout; wasWaiting = true)
-        {
-            var info = await Client.RequestAsync<ConfigurationInfo>(new OpenGroup(identity), timeout, cancellationToken)
-                .ConfigureAwait(false);
-            if (info.Configuration.Identity != identity)
-            {
-                throw new RaftRequestException(new ConfigurationRefused("a new group has replaced it meanwhile; begin again"));
-            }
-
-            if (info is { IsCommitted: true, Configuration.IsAwaitingRestore: false })
-            {
-                return wasWaiting;
-            }
-
-            await time.DelayAsync(OpenPollInterval, cancellationToken).ConfigureAwait(false);
-        }
-
-        throw new RaftRequestException(
-            new DeadlineExceeded(RaftOutcome.Unknown, Attempts: 1, "its leader has committed no change of the configuration"));
     }
 
     /// <summary>Discards the upload of a restore that is in progress, and returns whether there was one.</summary>

@@ -32,7 +32,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
 
     public CliCommand Create() => new("archive", "Restore any moment from the log archive")
     {
-        List(), Log(), Export(), Verify(), Restore(), StartEmpty(), Close(), Base(),
+        List(), Log(), Export(), Verify(), Restore(), Close(), Base(),
     };
 
     private static string TimeOf(JsonNode? time) => ArchiveNames.Format((DateTimeOffset)time!);
@@ -159,25 +159,6 @@ internal sealed class ArchiveCommands(ServerOptions options)
         {
             yield return string.Join(Environment.NewLine, BackupCommands.AdviceOnPause(group.Name));
         }
-    }
-
-    private CliCommand StartEmpty()
-    {
-        var yes = CommandHelpers.Yes();
-        var start = new CliCommand("start-empty", "Let a new cluster serve without restoring its predecessor") { _groups, yes };
-        return start.WithAction(async parsed =>
-        {
-            if (parsed.GetValue(yes))
-            {
-                return await PrintAsync(parsed, HttpMethod.Post, $"/archive/start-empty{QueryOf(parsed)}", static response =>
-                    response["started"]!.AsArray().Select(static group => $"{group}: started")
-                        .DefaultIfEmpty("no group was waiting"));
-            }
-
-            await parsed.Error().WriteLineAsync(
-                "the waiting groups would serve without their predecessors' data, whose archive is kept; add --yes to proceed");
-            return ExitCode.Failure;
-        });
     }
 
     private CliCommand Close()

@@ -31,6 +31,7 @@ internal sealed class CommandSet
         CliCommand[] forRunningServers =
         [
             StatusCommand.Create(_options),
+            InitCommand.Create(_options),
             MemberCommands.Create(_options),
             ReplicaCommands.Create(_options),
             UpgradeCommands.Create(_options),

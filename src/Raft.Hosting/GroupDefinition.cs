@@ -54,7 +54,11 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Runtime
         new(name, nameof(RaftBuilder.AddGroup), runtime =>
         {
             var isArchived = ProcessArchive.WhyNotArchived(runtime, runtime.Builder.FindGroup(name)!) is null;
-            var settings = RaftSettings.Create(runtime.Config, name) with { IsLogArchived = isArchived };
+            var settings = RaftSettings.Create(runtime.Config, name) with
+            {
+                IsLogArchived = isArchived,
+                IsDeployed = runtime.IsDeployed,
+            };
             if (runtime.IsRescue)
             {
                 // The services that timers and messages rely on do not run, and the operator may yet restore another moment.

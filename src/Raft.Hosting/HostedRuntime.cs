@@ -38,7 +38,10 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             provider.GetService<IConfiguration>(),
             provider.GetService<IHostEnvironment>()?.IsDevelopment() == true,
             builder.UsesApplicationActorSystem ? _akka!.Configuration.GetOrElse(Akka.Configuration.Config.Empty) : null,
-            provider)));
+            provider)
+        {
+            IsDeployed = provider.GetService<IHostEnvironment>()?.IsDevelopment() == false && !builder.UsesTemporaryServer,
+        }));
         _runtime = new(() =>
         {
             var runtime = StartRuntime();

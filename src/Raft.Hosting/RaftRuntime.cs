@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
+using Raft.Actors.Client;
 using Raft.Actors.Startup;
 using Raft.Backups;
 using Raft.Backups.Stores;
@@ -169,6 +170,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     public IActorRef GetServer(string group) => Servers.Find(server => server.Settings.Group == Require(group).Name)?.Actor
         ?? _standIns?.GetValueOrDefault(group)
         ?? throw new InvalidOperationException($"This process runs no server of group '{group}': it is only a client.");
+
+    /// <summary>Lets all new groups of the builder serve, after it has checked each. Returns their names.</summary>
+    /// <inheritdoc cref="RaftClient.InitializeAsync" path="/*[not(self::summary or self::returns)]"/>
+    public Task<IReadOnlyList<string>> InitializeAsync(
+        InitOptions? options = null, CancellationToken cancellationToken = default) =>
+        GroupInit.RunAsync(Builder.Groups.Select(group => GetClient(group.Name)), options ?? new(), cancellationToken);
 
     /// <summary>
     /// Releases this process's locks, transfers leadership and stops the servers. Idempotent. It does nothing for the runtime of

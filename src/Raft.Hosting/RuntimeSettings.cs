@@ -105,6 +105,9 @@ internal sealed class RuntimeSettings
 
     public IServiceProvider Services { get; }
 
+    /// <inheritdoc cref="RaftSettings.IsDeployed"/>
+    public bool IsDeployed { get; init; }
+
     /// <summary>The typed state machines and outbox handlers; null if the builder has none.</summary>
     public TypedGroups? Typed { get; }
 

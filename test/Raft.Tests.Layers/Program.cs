@@ -48,6 +48,7 @@ internal static class Program
     private static async Task RunHostedAsync()
     {
         var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Configuration["Raft:Snapshots:ThresholdEntries"] = "1000";
         builder.Services.AddRaft(static raft => raft
             .UseTemporaryServer()

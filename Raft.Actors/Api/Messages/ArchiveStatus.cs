@@ -35,6 +35,9 @@ public sealed record ArchiveStatus
     /// <summary>What the archive is known to have had; null if nothing is known.</summary>
     [Key(12)] internal ArchiveRecord? Record { get; init; }
 
+    /// <summary>Whether the store has an earlier group's archive; null unless a waiting group has listed it.</summary>
+    [Key(13)] internal bool? HasPredecessor { get; init; }
+
     [Key(3)] internal long FromTimestamp { get; init; }
 
     [Key(4)] internal long ToTimestamp { get; init; }

@@ -243,6 +243,9 @@ public sealed record RaftStatus : IRaftReply
 
     /// <summary>The group's level of the library, whether it can be rolled back, and what waits for a higher level.</summary>
     [Key(45)] public UpgradeStatus Upgrade { get; init; } = new(GroupLevel.First, GroupLevel.First, CanRollBack: false);
+
+    /// <summary>What an operator should know before a new group serves; null unless it waits.</summary>
+    [Key(46)] internal NewGroupStatus? NewGroup { get; init; }
 }
 
 /// <summary>

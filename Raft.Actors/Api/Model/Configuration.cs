@@ -73,8 +73,8 @@ public sealed class Configuration : IEquatable<Configuration>
     internal RecoveryHistory Recoveries { get; init; } = RecoveryHistory.None;
 
     /// <summary>
-    /// Whether the group refuses commands and reads, because it is new and may replace a lost one whose log was archived
-    /// (docs/operations/backup.md). Callers cannot see it, so equality ignores it.
+    /// Whether the group refuses commands and reads, because it is new and may replace a lost one
+    /// (docs/internals/architecture.md, A new group waits). Callers cannot see it, so equality ignores it.
     /// </summary>
     internal bool IsAwaitingRestore { get; init; }
 

@@ -279,6 +279,13 @@ internal sealed record RaftSettings
     [Setting(min: "10ms", max: "1d")]
     public TimeSpan LogTimeInterval { get; init; }
 
+    /// <summary>Whether a new group serves without <c>raftctl init</c>. Use it only for disposable data.</summary>
+    [Setting]
+    public bool AutoInit { get; init; }
+
+    /// <summary>Whether the server runs in a .NET host outside Development, so that it is no trial even on loopback.</summary>
+    internal bool IsDeployed { get; init; }
+
     /// <summary>
     /// Whether the process archives the group's log. The server then retains the entries that the archive lacks, and a group that
     /// it bootstraps is <see cref="Configuration.IsAwaitingRestore"/>.

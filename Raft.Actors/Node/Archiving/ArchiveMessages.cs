@@ -68,6 +68,9 @@ internal sealed record AppliedEntries(GroupIdentity Group, long Term, long LastA
     /// <inheritdoc cref="Configuration.IsAwaitingRestore"/>
     public bool IsAwaitingRestore { get; init; }
 
+    /// <summary>Whether only an operator may open a group that waits.</summary>
+    public bool NeedsInit { get; init; }
+
     /// <summary>The term of the entry at <see cref="ReadAppliedEntries.After"/>; null if the log does not know it.</summary>
     public long? PreviousTerm { get; init; }
 

@@ -82,6 +82,7 @@ internal sealed class ArchiveSource(NodeState state, NodeOutput output, StateMac
             Staleness = staleness,
             LeaderAddress = isLeader ? null : state.LeaderAddress,
             IsAwaitingRestore = state.Configuration.IsAwaitingRestore,
+            NeedsInit = state.Configuration.IsAwaitingRestore && state.Init.NeedsInit != false,
             PreviousTerm = request.After is { } previous ? log.TermAt(previous) : null,
             Skips = state.Log.Skips.Committed(state.CommitIndex),
         };

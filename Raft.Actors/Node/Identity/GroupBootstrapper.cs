@@ -26,13 +26,17 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
     private TimeSpan _startedAt;
     private TimeSpan _listensUntil;
     private string? _refusal;
-    private bool _isArchivedByPeer;
+    private bool _mustWaitForPeer;
     private int _commonLevel = state.SupportedLevel;
     private bool _isComplete;
     private bool _shouldCampaign;
 
     /// <summary>Whether this server has never been part of a group, apart from casting a bootstrap vote.</summary>
     public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= BootstrapTerm;
+
+    private bool MustWait => state.Settings.IsLogArchived || state.Init.NeedsInit != false;
+
+    private bool IsUndecided => state.Now < _listensUntil || state.Init.NeedsInit is null;
 
     /// <summary>Delays this server's part in a bootstrap by the longest time between two campaigns of a survivor.</summary>
     public void ListenForSurvivors() => _listensUntil = state.Now + (2 * state.Settings.ElectionTimeout);
@@ -207,6 +211,11 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
                 return "it listens for servers of an existing group before it bootstraps a new one";
             }
 
+            if (state.Init.NeedsInit is null)
+            {
+                return "it waits until the process's other groups have read their journals";
+            }
+
             return _refusal
                 ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_votes.ContainsKey(voter)))} has not responded. "
                 + "A group bootstraps once every initial voter is running and empty";
@@ -280,7 +289,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
             return;
         }
 
-        if (state.Now < _listensUntil)
+        if (IsUndecided)
         {
             // The coordinator asks again.
             return;
@@ -297,7 +306,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
         var sender = output.Sender;
         var vote = new BootstrapVoteResponse(header, Refusal: null)
         {
-            IsLogArchived = state.Settings.IsLogArchived,
+            MustWait = MustWait,
             SupportedLevel = state.SupportedLevel,
         };
         state.Journal.WhenDurable(() => output.Tell(sender, vote), key: (nameof(RequestBootstrapVote), sender));
@@ -321,7 +330,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
         }
 
         _votes[server] = response.Header.Journal;
-        _isArchivedByPeer |= response.IsLogArchived;
+        _mustWaitForPeer |= response.MustWait;
         _commonLevel = Math.Clamp(response.SupportedLevel, GroupLevel.First, _commonLevel);
         BootstrapIfAllVoted();
     }
@@ -342,7 +351,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
     private void BootstrapIfAllVoted()
     {
         var hasAllVotes = !_planned.IsEmpty && _planned.Voters.All(_votes.ContainsKey);
-        if (IsEmpty && hasAllVotes && state.Now >= _listensUntil && FindSurvivor(_planned) is null)
+        if (IsEmpty && hasAllVotes && !IsUndecided && FindSurvivor(_planned) is null)
         {
             WriteAndAnnounce(WithIdentities(_planned));
         }
@@ -356,9 +365,9 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
         var identified = configuration.Servers.Select(server => server with { Journal = _votes.GetValueOrDefault(server.Id) });
         var first = new Configuration([.. identified]);
 
-        // One voter with an archive suffices, or a coordinator that lacks the store's URL would let the group serve empty.
-        var isArchived = state.Settings.IsLogArchived || _isArchivedByPeer;
-        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = isArchived, Level = _commonLevel };
+        // One voter suffices, or a coordinator that lacks the store's URL would let the group serve empty.
+        var waits = MustWait || _mustWaitForPeer;
+        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = waits, Level = _commonLevel };
     }
 
     /// <summary>Writes the first entry on the coordinator and, once it is durable, sends it to the other voters.</summary>

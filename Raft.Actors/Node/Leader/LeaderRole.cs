@@ -32,6 +32,11 @@ internal sealed partial class LeaderRole
             "{Server} became the leader of term {Term}, starting at index {Index}",
             _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
+        if (_state.Configuration.IsAwaitingRestore && _state.Init.Status is { NeedsInit: true } waiting)
+        {
+            _output.Logger.Warning("{Server} waits for an operator: {Reason}", _state.Name, waiting.Describe(_state.Self));
+        }
+
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.
         _state.Append(Admission.NewEntry(EntryKind.Noop, EncodedPayload.None));

@@ -56,6 +56,9 @@ internal sealed class NodeState
     /// <summary>The highest <see cref="GroupLevel"/> that this server supports.</summary>
     public int SupportedLevel { get; init; } = GroupLevel.Newest;
 
+    /// <inheritdoc cref="InitRule"/>
+    public InitRule Init { get; init; } = InitRule.Automatic;
+
     /// <summary>This server's id.</summary>
     public ServerId Self => Settings.ServerId;
 

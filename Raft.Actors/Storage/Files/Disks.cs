@@ -13,18 +13,27 @@ internal static class Disks
     /// Returns the free and total bytes of a directory's file system. Returns null if the directory does not exist, as when the
     /// data is in a database, or if the platform cannot measure it, as for a UNC path on Windows.
     /// </summary>
-    public static (long Free, long Total)? Measure(string directory)
+    public static (long Free, long Total)? Measure(string directory) =>
+        Read<(long, long)?>(directory, static disk => (disk.AvailableFreeSpace, disk.TotalSize));
+
+    /// <summary>Describes a file system that ends with its container or machine; otherwise null.</summary>
+    public static string? FindEphemeralKind(string directory) => Read(directory, static disk => disk.DriveFormat switch
+    {
+        "overlay" or "overlayfs" or "fuse.fuse-overlayfs" => "a container's own layer",
+        "tmpfs" or "ramfs" or "udev" => "memory",
+        _ => null,
+    });
+
+    private static T? Read<T>(string directory, Func<DriveInfo, T> read)
     {
         try
         {
-            return Directory.Exists(directory) && new DriveInfo(directory) is var disk
-                ? (disk.AvailableFreeSpace, disk.TotalSize)
-                : null;
+            return Directory.Exists(directory) ? read(new DriveInfo(directory)) : default;
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
         {
             // A failed measurement must not stop the node. If the disk itself is at fault, the next write reports that.
-            return null;
+            return default;
         }
     }
 }

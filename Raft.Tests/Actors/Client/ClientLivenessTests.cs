@@ -97,7 +97,11 @@ public sealed class ClientLivenessTests
         _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(3));
         (identity, isStarting) = (new GroupIdentity(2), false);
 
-        RunUntil(() => messages[^1] is WatchEnded { End: WatchEnd.Compacted }, seconds: 7);
+        // A client that probes its servers stays with the first group, and so finds none.
+        RunUntil(() => messages[^1] is WatchEnded, seconds: hasExternalContacts ? 7 : 65);
+        var ended = (WatchEnded)messages[^1];
+        Assert.Equal(hasExternalContacts, ended.End == WatchEnd.Compacted);
+        Assert.Equal(!hasExternalContacts, ended.Reason.Contains("another cluster", StringComparison.Ordinal));
     }
 
     // A simulation is bound to the thread that creates it, and xUnit may run the test class's constructor on a different

@@ -121,14 +121,12 @@ public sealed class KnownServersTests
         Assert.NotEqual(LocalAddress.ToString(), _servers.SelectServer(Call(new Read("q", ReadConsistency.Stale)), default));
     }
 
-    [Theory]
-    [InlineData(2UL, 9)]
-    [InlineData(1UL, 4)]
-    public void Leader_of_another_group_or_older_term_is_adopted_only_if_known_members_stop_responding(ulong identity, long term)
+    [Fact]
+    public void Leader_of_an_older_term_is_adopted_only_if_known_members_stop_responding()
     {
         const string Member = "akka.tcp://raft@n4:1";
         var memberStatus = Statuses.Of("n4", RaftRole.Leader, 5) with { Identity = new GroupIdentity(1) };
-        var other = Statuses.Of("n1", RaftRole.Leader, term) with { Identity = new GroupIdentity(identity) };
+        var other = Statuses.Of("n1", RaftRole.Leader, 4) with { Identity = new GroupIdentity(1) };
         RecordEmptyLocalServer();
         _servers.RecordStatus(Member, memberStatus, default);
         foreach (var seconds in new[] { 60, 120 })
@@ -297,44 +295,31 @@ public sealed class KnownServersTests
         }
     }
 
-    [Fact]
-    public void Group_at_one_members_address_is_adopted_only_after_ten_seconds_without_the_others()
+    [Theory]
+    [InlineData(false, false, 1UL)]
+    [InlineData(true, true, 1UL)]
+    [InlineData(true, false, 2UL)]
+    public void Group_at_every_members_address_is_adopted_only_after_one_that_never_served(
+        bool wasWaiting, bool hasServed, ulong expected)
     {
         Server[] members = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
         var servers = new KnownServers(static () => Contacts, 0, Address.Parse("akka://other"));
         var own = Statuses.Of("n1", RaftRole.Leader, 2, members) with { Identity = new(1) };
-        var other = Statuses.Of("n2", RaftRole.Leader, 2, members[1]) with { Identity = new(2) };
-        servers.RecordStatus(Contacts[0], own, default);
-
-        Assert.Equal(own.Identity, IdentityAfterPause(from: 1, to: 4));
-        servers.RecordStatus(Contacts[0], own, TimeSpan.FromSeconds(5));
-        Assert.Equal(own.Identity, IdentityAfterPause(from: 6, to: 15));
-        Assert.Equal(other.Identity, IdentityAfterPause(from: 15, to: 16));
-
-        GroupIdentity IdentityAfterPause(int from, int to)
+        var configuration = new Configuration([.. members]) { IsAwaitingRestore = wasWaiting };
+        servers.RecordStatus(Contacts[0], own with { Configuration = configuration }, default);
+        if (hasServed)
         {
-            servers.RecordTimeout(Contacts[0], TimeSpan.FromSeconds(from));
-            servers.RecordStatus(Contacts[1], other, TimeSpan.FromSeconds(from));
-            servers.RecordStatus(Contacts[1], other, TimeSpan.FromSeconds(to));
-            return servers.Identity;
+            servers.RecordResponse(Call(new Apply(new byte[1])), At($"{Contacts[0]}/user/raft-g/node"));
         }
-    }
 
-    [Fact]
-    public void Group_that_has_replaced_every_member_is_adopted_at_once()
-    {
-        Server[] members = [new(new("n3"), "akka.tcp://raft@n3:1"), new(new("n4"), "akka.tcp://raft@n4:1")];
-        RecordEmptyLocalServer();
-        foreach (var identity in new GroupIdentity[] { new(1), new(2) })
+        foreach (var now in new[] { TimeSpan.FromSeconds(1), TimeSpan.FromHours(1) })
         {
-            var follower = Statuses.Of("n4", RaftRole.Follower, 2, members) with { Identity = identity };
-            var leader = Statuses.Of("n3", RaftRole.Leader, 2, members) with { Identity = identity };
-            _servers.RecordStatus(members[0].Address, leader, default);
-            _servers.RecordStatus(members[1].Address, follower, default);
-            _servers.RecordStatus(members[0].Address, leader, default);
-
-            Assert.Equal((identity, members[0].Address), (_servers.Identity, _servers.Leader));
+            servers.RecordStatus(Contacts[1], Statuses.Of("n2", RaftRole.Follower, 2, members) with { Identity = new(2) }, now);
+            servers.RecordStatus(Contacts[0], own with { Identity = new(2) }, now);
         }
+
+        Assert.Equal(new GroupIdentity(expected), servers.Identity);
+        Assert.Equal(expected == 1, servers.SelectServer(Call(new Apply(new byte[1])), TimeSpan.FromHours(1)) is null);
     }
 
     private static ClientCall Call(IRaftRequest request) => new(1, request, SendMode.Sessionless, null, TimeSpan.FromSeconds(1));

@@ -93,17 +93,23 @@ public sealed class ReusedAddressTests(ITestOutputHelper output) : GroupTest(out
     }
 
     [Fact]
-    public async Task Client_adopts_the_other_group_once_no_member_has_responded_for_ten_seconds()
+    public async Task Client_fails_its_calls_while_only_another_group_responds_and_goes_on_when_its_own_returns()
     {
         var client = await StartClientAndReuseAddressAsync(wasLeader: true);
-
-        foreach (var member in Servers.Where(server => server != Stranger))
+        var members = Servers.Where(server => server != Stranger && AddressOf(server) != _reusedAddress).ToArray();
+        foreach (var member in members)
         {
             await StopAsync(member);
         }
 
-        await AskActor<DeadlineExceeded>(client, new Read(Bytes("")));
-        Assert.Equal("foreign", Text((await AskActor<ReadResult>(client, new Read(Bytes("")))).Result));
+        for (var call = 0; call < 3; call++)
+        {
+            await AskActor<DeadlineExceeded>(client, new Read(Bytes("")));
+        }
+
+        Array.ForEach(members, member => StartServer(SettingsOf(int.Parse(member.Id.Value[1..]), 3)));
+        await Eventually(async () =>
+            Assert.Equal("own", Text((await AskActor<ReadResult>(client, new Read(Bytes("")))).Result)));
     }
 
     [Fact]

@@ -33,6 +33,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     {
         var server = $"akka.tcp://raft@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Raft:AutoInit"] = "true";
         var lease = new RaftLeaseOption { RenewalInterval = TimeSpan.FromMilliseconds(500) };
         builder.Services.AddRaft(raft => raft.AddLocks().AddAkkaLease(lease).AddSplitBrainResolver().AddHocon(
             ConfigurationFactory.ParseString($$"""

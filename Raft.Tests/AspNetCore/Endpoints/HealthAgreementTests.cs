@@ -29,7 +29,7 @@ public sealed class HealthAgreementTests
         if (failsBackups)
         {
             var (opened, _, _) =
-                await HostCommands.RunAsync("archive", "start-empty", "--yes", "--url", $"{app.Urls.Single()}/raft");
+                await HostCommands.RunAsync("init", "--ignore-archive", "--url", $"{app.Urls.Single()}/raft");
             Assert.Equal(ExitCode.Success, opened);
         }
 

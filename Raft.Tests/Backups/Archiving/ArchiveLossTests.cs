@@ -95,7 +95,7 @@ public sealed class ArchiveLossTests
         var old = await cluster.FindTimelineAsync();
         await cluster.RestartAsync(losesDisks: true);
         await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
-        await cluster.Runtime.Archive.StartEmptyAsync();
+        await cluster.Runtime.InitializeAsync(new() { IgnoreArchive = true, Force = true });
         await cluster.WaitUntilArchivedAsync();
 
         MoveAway(cluster, Path.Combine(cluster.Folder, "archive", Diary, old));

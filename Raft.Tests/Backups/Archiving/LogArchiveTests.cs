@@ -156,9 +156,9 @@ public sealed class LogArchiveTests
         await cluster.RestartAsync(losesDisks: true);
         await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
 
-        Assert.Equal([Diary], await cluster.Runtime.Archive.StartEmptyAsync());
+        Assert.Equal([Diary], await cluster.Runtime.InitializeAsync(new() { IgnoreArchive = true, Force = true }));
 
-        Assert.Empty(await cluster.Runtime.Archive.StartEmptyAsync());
+        Assert.Empty(await cluster.Runtime.InitializeAsync(new() { IgnoreArchive = true, Force = true }));
         await cluster.WriteAsync("new");
         Assert.Equal(["new"], await cluster.ReplayAsync(ArchiveTarget.Latest));
         var old = Assert.Single(await cluster.Runtime.Archive.ListPeriodsAsync(), static period => !period.IsCurrent);
@@ -201,7 +201,9 @@ public sealed class LogArchiveTests
 
         async Task OpenAndWriteAsync()
         {
-            Task opening = isEmpty ? cluster.Runtime.Archive.StartEmptyAsync() : cluster.RestoreAsync(ArchiveTarget.Latest);
+            Task opening = isEmpty
+                ? cluster.Runtime.InitializeAsync(new() { IgnoreArchive = true, Force = true })
+                : cluster.RestoreAsync(ArchiveTarget.Latest);
             await opening;
             await cluster.WriteAsync("new");
         }
@@ -547,7 +549,7 @@ public sealed class LogArchiveTests
         string[] foreign = [.. cluster.Objects("base"), .. cluster.Objects("log")];
         await cluster.RestartAsync(losesDisks: true);
         await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
-        await cluster.Runtime.Archive.StartEmptyAsync();
+        await cluster.Runtime.InitializeAsync(new() { IgnoreArchive = true, Force = true });
         var first = await cluster.WriteAsync("a");
         await cluster.WaitUntilArchivedAsync();
         string[] early = [.. cluster.Objects("base").Union(cluster.Objects("log")).Except(foreign)];

@@ -53,7 +53,7 @@ public sealed class TimelineTests
         await production.WriteAsync("real");
         await production.WaitUntilArchivedAsync();
         await using var staging = new ArchivingCluster { FolderOf = _ => production.Folder }.Start();
-        await staging.Runtime.Archive.StartEmptyAsync();
+        await staging.Runtime.InitializeAsync(new() { IgnoreArchive = true, Force = true });
         await staging.WriteAsync("test");
         await staging.ReplayAsync(ArchiveTarget.Latest);
 
@@ -76,7 +76,7 @@ public sealed class TimelineTests
         await production.WaitUntilArchivedAsync();
         await using var rehearsal = new ArchivingCluster { Settings = settings, FolderOf = _ => production.Folder }.Start();
         await rehearsal.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
-        await rehearsal.Runtime.Archive.StartEmptyAsync();
+        await rehearsal.Runtime.InitializeAsync(new() { IgnoreArchive = true, Force = true });
         await rehearsal.FindTimelineAsync();
 
         await production.CheckAsync();

@@ -20,6 +20,7 @@ public sealed class ServerLoggingTests : IDisposable
     public async Task Server_logs_to_the_application_Akka_logger_when_there_is_no_logging_provider()
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new());
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Configuration.AddInMemoryCollection(
             [new("Raft:ServerId", "a"), new("Raft:Servers", $"a@{_endpoint}"), new("Raft:Storage:Directory", _directory.Path)]);
         builder.Services.AddAkka("application", akka => akka.AddHocon(RecordedLog.Hocon, HoconAddMode.Prepend).AddSetup(_log));

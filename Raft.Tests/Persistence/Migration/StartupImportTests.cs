@@ -101,6 +101,7 @@ public sealed class StartupImportTests : IDisposable
     private IHost Build(Action<IServiceCollection> addServices, Action<AkkaConfigurationBuilder> beforeSharding)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Raft:AutoInit"] = "true";
         addServices(builder.Services);
         builder.Services.AddAkka("shop", akka =>
         {

@@ -49,6 +49,7 @@ internal static class ClusterMember
     {
         var lease = new RaftLeaseOption { TimeToLive = TimeSpan.FromSeconds(5), RenewalInterval = TimeSpan.FromSeconds(1) };
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Services.AddRaft(raft => raft
             .AddHocon(config)
             .AddHocon("raft.client-only = on, akka.loglevel = WARNING, akka.remote.dot-netty.tcp.port = 0")

@@ -17,10 +17,11 @@ internal sealed record Release(string Version, string HostDirectory, string Depo
         return new Release(version, Path.Combine(Spawner.Run("bash", script, version).Trim(), "host"), depot.Trim(), "depot.dll");
     }
 
-    public HostOptions AsHost(HostOptions options) => options with { ProgramDirectory = HostDirectory };
+    public HostOptions AsHost(HostOptions options) =>
+        options with { ProgramDirectory = HostDirectory, AutoInit = this == Current };
 
     public HostOptions AsDepot(HostOptions options) =>
-        options with { ProgramDirectory = DepotDirectory, Assembly = DepotAssembly, Command = "depot" };
+        AsHost(options) with { ProgramDirectory = DepotDirectory, Assembly = DepotAssembly, Command = "depot" };
 
     /// <summary>Runs this release's command line in a host's directory and environment, and requires it to succeed.</summary>
     public async Task<string> RunAsync(HostProcess host, params string[] arguments)

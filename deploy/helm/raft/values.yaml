@@ -12,6 +12,9 @@ application:
   # The prefix that it passes to MapRaft. It serves HTTP on port 8080.
   path: /raft
 
+# Whether `helm install` runs `raftctl init`. Turn it off if you will restore a backup. An upgrade never runs it.
+init: true
+
 # Further environment variables, such as Raft__HeartbeatTimeout: 2s. They override those that the chart sets.
 env: {}
 

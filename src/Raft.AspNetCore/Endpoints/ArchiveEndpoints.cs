@@ -27,7 +27,6 @@ internal static class ArchiveEndpoints
         operated.MapPost("/archive/export", context => RunAsync(context, ExportAsync));
         operated.MapPost("/archive/preview", context => RunAsync(context, PreviewAsync));
         operated.MapPost("/archive/restore", context => RunAsync(context, RestoreAsync));
-        operated.MapPost("/archive/start-empty", context => RunAsync(context, StartEmptyAsync));
         operated.MapPost("/archive/close", context => RunAsync(context, CloseAsync));
         operated.MapPost("/archive/base", context => RunAsync(context, WriteBasesAsync));
 
@@ -162,13 +161,6 @@ internal static class ArchiveEndpoints
             // A client that has left has cancelled the restore, which still discards its uploads.
             await ((Task)restoring).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-    }
-
-    private static async Task StartEmptyAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
-    {
-        target.AllowOnly("groups");
-        var started = await archive.StartEmptyAsync(GroupsOf(target), context.RequestAborted);
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Started = started });
     }
 
     private static async Task CloseAsync(HttpContext context, RequestTarget target, ArchiveClient archive)

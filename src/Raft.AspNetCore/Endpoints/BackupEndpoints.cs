@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http.Features;
+using Raft.Actors.Client;
 using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
@@ -20,7 +21,40 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         operated.MapPost("/backup", context => resolve(context).WriteAsync(context));
         operated.MapPost("/restore", context => resolve(context).RestoreAsync(context));
         operated.MapPost("/restore/cancel", context => resolve(context).CancelRestoreAsync(context));
+        operated.MapPost("/init", context => resolve(context).InitializeAsync(context));
         operated.MapPost("/erase", context => resolve(context).EraseAsync(context));
+    }
+
+    private async Task InitializeAsync(HttpContext context)
+    {
+        var target = Allow(context, "groups", "force", "ignore-archive");
+        var options = new InitOptions { Force = IsSet("force"), IgnoreArchive = IsSet("ignore-archive") };
+        try
+        {
+            var groups = client.Select(new BackupOptions { Groups = target.Parameter("groups")?.Split(',') ?? [] });
+            var opened = await GroupInit.RunAsync(groups.Select(static group => group.Client), options, context.RequestAborted);
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Initialized = opened });
+        }
+        catch (BackupException failure)
+        {
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status409Conflict, failure.Message, failure.Outcome);
+        }
+        catch (RaftRequestException failure)
+        {
+            var (status, reason) = failure.Failure switch
+            {
+                ConfigurationRefused refused => (StatusCodes.Status409Conflict, refused.Reason),
+                _ => (StatusCodes.Status503ServiceUnavailable, failure.Message),
+            };
+            await JsonResponse.ErrorAsync(context, status, reason, failure.Outcome);
+        }
+
+        bool IsSet(string name) => target.Parameter(name) switch
+        {
+            null or "false" => false,
+            "" or "true" => true,
+            var other => throw Refused($"{name}={other}: must be true or false"),
+        };
     }
 
     private async Task CancelRestoreAsync(HttpContext context)

@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Dispatch;
 using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
 
@@ -102,40 +103,6 @@ public sealed class ArchiveClient
         var listing = new CommandListing(reader, match, limit);
         return await ReplayAsync(() => reader.TranslateAsync(() => listing.RunAsync(around, within, cancellationToken)))
             .ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Lets new groups serve without a restore. They wait while the store has their predecessors' archives, or cannot be listed.
-    /// Those archives are kept, and their timelines are closed.
-    /// </summary>
-    /// <param name="groups">The names of the groups; null or empty for all.</param>
-    /// <param name="cancellationToken">Cancels the wait for their leaders.</param>
-    /// <returns>The names of the groups that were waiting.</returns>
-    /// <exception cref="BackupException">A group is unknown, or has no leader. The call is idempotent.</exception>
-    public async Task<IReadOnlyList<string>> StartEmptyAsync(
-        IReadOnlyList<string>? groups = null, CancellationToken cancellationToken = default)
-    {
-        var opened = new List<string>();
-        foreach (var group in new BackupClient(_groups).Select(new BackupOptions { Groups = groups ?? [] }))
-        {
-            try
-            {
-                // Without an identity the request opens nothing, but it waits for the leader of a group that has just started.
-                var leaders = await group.Client.RequestAsync<ConfigurationInfo>(new OpenGroup(default), null, cancellationToken)
-                    .ConfigureAwait(false);
-                var identity = leaders.Configuration.Identity;
-                if (await group.OpenAsync(identity, group.Client.Settings.Timeout, cancellationToken).ConfigureAwait(false))
-                {
-                    opened.Add(group.Name);
-                }
-            }
-            catch (RaftRequestException failure)
-            {
-                throw new BackupException($"failed to start group '{group.Name}': {failure.Message}", failure.Outcome, failure);
-            }
-        }
-
-        return opened;
     }
 
     /// <summary>

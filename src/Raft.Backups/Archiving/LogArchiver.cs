@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Archiving;
 using Raft.Actors.Protocol.Stored;
@@ -296,12 +297,13 @@ internal sealed class LogArchiver
         return log.IsAwaitingRestore ? ElectionPollInterval : PeerTimeout;
     }
 
-    /// <summary>Lets a new group serve, unless the store has the archive of an earlier group of its name.</summary>
+    /// <summary>Lets a new group serve, unless it needs <c>init</c>, or the store has an earlier group of its name.</summary>
     private async Task<TimeSpan> OpenUnlessSuccessorAsync(AppliedEntries log, CancellationToken stopping)
     {
         const string Waits = "the group is new, and refuses requests";
-        const string StartEmpty = "'raftctl archive start-empty' (docs/operations/backup.md)";
+        const string StartEmpty = "'raftctl init --ignore-archive' (docs/operations/backup.md)";
         string problem;
+        bool? hasPredecessor = null;
         try
         {
             if (_predecessors.Count == 0 || Time.GetElapsedTime(_predecessorsListedAt) >= PredecessorPollInterval)
@@ -311,9 +313,17 @@ internal sealed class LogArchiver
                 _predecessorsListedAt = Time.GetTimestamp();
             }
 
+            hasPredecessor = _predecessors.Count > 0;
+            if (_predecessors.Count == 0 && log.NeedsInit)
+            {
+                var waiting = new ArchiveStatus { Lag = TimeSpan.Zero, Problem = OpenGroup.Reason, HasPredecessor = false };
+                _observed = new Observation(waiting, Time.GetTimestamp());
+                return PeerTimeout;
+            }
+
             if (_predecessors.Count == 0)
             {
-                await _group.Backup.OpenAsync(log.Group, ServerLog.RequestTimeout, stopping).ConfigureAwait(false);
+                await GroupInit.OpenAsync(_group.Client, log.Group, ServerLog.RequestTimeout, stopping).ConfigureAwait(false);
                 return TimeSpan.Zero;
             }
 
@@ -333,7 +343,8 @@ internal sealed class LogArchiver
             _group.Log.Warning("Group {Group} waits for an operator: {Reason}", _group.Name, problem);
         }
 
-        _observed = new Observation(new ArchiveStatus { Lag = TimeSpan.Zero, Problem = problem }, Time.GetTimestamp());
+        var status = new ArchiveStatus { Lag = TimeSpan.Zero, Problem = problem, HasPredecessor = hasPredecessor };
+        _observed = new Observation(status, Time.GetTimestamp());
         return PeerTimeout;
     }
 

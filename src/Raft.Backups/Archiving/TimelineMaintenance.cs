@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Archiving;
 
 namespace Raft.Backups.Archiving;

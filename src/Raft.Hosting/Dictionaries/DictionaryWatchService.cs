@@ -75,7 +75,10 @@ internal sealed partial class DictionaryWatchService(
         }
     }
 
-    [LoggerMessage(LogLevel.Warning, "The host is waiting for dictionary '{Name}'; start the other servers of its group")]
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The host is waiting for dictionary '{Name}'; start the other servers of its group. A new cluster must first start with "
+        + "Raft__Rescue=true, so that you can run 'raftctl init' or restore it")]
     private static partial void LogWaiting(ILogger logger, string name);
 
     [LoggerMessage(LogLevel.Error, "Failed to read dictionary '{Name}', retrying: {Reason}")]

@@ -25,10 +25,15 @@ internal static class HealthRules
     };
 
     /// <summary>Says why a new group does not serve yet, with what its archiver has found if that is known.</summary>
-    public static string ExplainWait(RaftStatus status) => status.Archive is { NotArchived: null } archive
-        ? archive.Problem ?? OpenGroup.Reason
-        : $"the group is new, and waits to learn whether its log archive has a predecessor, but {status.ServerId} does not "
-            + "archive it; give all servers the same raft.backup settings (docs/operations/backup.md)";
+    public static string ExplainWait(RaftStatus status) => status switch
+    {
+        { Archive: { NotArchived: null, HasPredecessor: not false, Problem: { } problem } } =>
+            status.NewGroup?.Directory is { } path ? $"{problem}. The directory of {status.ServerId} is {path}" : problem,
+        { NewGroup: { NeedsInit: true } waiting } => waiting.Describe(status.ServerId),
+        { Archive.NotArchived: null } => OpenGroup.Reason,
+        _ => "the group is new, and waits because another server requires 'raftctl init' or archives its log, but "
+            + $"{status.ServerId} does neither; give all servers the same raft.auto-init and raft.backup settings",
+    };
 
     /// <summary>Returns whether a server has read its journal, and has never seen an election or a leader.</summary>
     public static bool IsBeforeFirstLeader(RaftStatus status) =>

@@ -122,7 +122,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     }
 
     private bool IsExcusedUntilBootstrap(RaftStatus status) =>
-        Process.IsReadyBeforeBootstrap && HealthRules.IsBeforeFirstLeader(status);
+        Process.IsReadyBeforeBootstrap && (HealthRules.IsBeforeFirstLeader(status) || status.Configuration.IsAwaitingRestore);
 
     /// <summary>Returns the node's response to a status request, or null after the timeout.</summary>
     private async Task<object?> AskStatusAsync(TimeSpan timeout, CancellationToken cancellationToken)

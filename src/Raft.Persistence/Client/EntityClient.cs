@@ -58,6 +58,8 @@ internal sealed class EntityClient
 
     public ChangeSignal Changes { get; }
 
+    public RaftClient Client => _client;
+
     public LoadedSnapshots Loaded { get; } = new();
 
     public RecoveryEpochs Epochs { get; } = new();

@@ -37,6 +37,7 @@ internal static class ApplicationNode
             """);
         using var gate = new ManualResetEventSlim(initialState: true);
         var builder = WebApplication.CreateSlimBuilder();
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         var findServer = Start(way, builder.Services, config, () => new Sleeper(gate));

@@ -61,6 +61,7 @@ internal sealed class HostGroup : ProcessGroup
             host.http-url = "http://127.0.0.1:{{HttpPorts[index]}}"
             raft {
               group = kv
+              auto-init = on
               server-id = n{{index + 1}}
               servers = [ {{string.Join(", ", servers)}} ]
               storage.directory = {{HoconText.Quote(DataDirectoryOf(index))}}

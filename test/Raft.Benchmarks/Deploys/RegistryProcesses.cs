@@ -21,6 +21,7 @@ internal sealed class RegistryProcesses(string directory) : ProcessGroup(directo
     public static async Task<int> RunNodeAsync(string[] settings)
     {
         var builder = WebApplication.CreateBuilder(settings);
+        builder.Configuration["Raft:AutoInit"] = "true";
         var release = builder.Configuration.GetValue<int>("Release");
         builder.Logging.AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Logging.SetMinimumLevel(LogLevel.Error);

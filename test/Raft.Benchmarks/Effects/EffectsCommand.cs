@@ -55,6 +55,7 @@ internal static class EffectsCommand
         var delivered = 0;
         var attempted = 0;
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new());
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Services.AddRaft(raft => raft.UseTemporaryServer().AddGroup<Shop>("shop")
             .AddOutboxHandler<Mail>((_, token) => GetStuckAsync(token))
             .AddOutboxHandler<Payment>(PayAsync, new OutboxHandlerOptions { Timeout = TimeSpan.FromSeconds(1) }));

@@ -21,6 +21,7 @@ internal sealed class RaftShopNode(RaftClient client) : ShopNode
     public static async Task<int> RunAsync(string[] settings)
     {
         var builder = WebApplication.CreateBuilder(settings);
+        builder.Configuration["Raft:AutoInit"] = "true";
         var hasIndex = builder.Configuration.GetValue<bool>("Index");
         builder.Services.AddRaft(raft => raft.AddGroup("shop", () => new Shop(hasIndex)));
         await using var application = await StartAsync(builder);

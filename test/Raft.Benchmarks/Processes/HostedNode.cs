@@ -25,6 +25,7 @@ internal sealed class HostedNode(RaftRuntime runtime)
     {
         SlowSync.UsePreloadedLibrary();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Configuration.AddCommandLine(settings);
         builder.Services.AddRaft(static raft => raft.AddGroup(Name, static () => new CountingStateMachine()));
         using var host = builder.Build();

@@ -14,6 +14,7 @@ internal sealed class RaftTpccNode(RaftClient client) : TpccNode
     public static async Task<int> RunAsync(string[] settings)
     {
         var builder = WebApplication.CreateBuilder(settings);
+        builder.Configuration["Raft:AutoInit"] = "true";
         builder.Services.AddRaft(static raft => raft.AddGroup<Wholesaler>("wholesaler"));
         await using var application = await RaftShopNode.StartAsync(builder);
         await new RaftTpccNode(application.Services.GetRequiredService<RaftClient>()).ServeAsync();

@@ -488,6 +488,11 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("recovery: a restored group's timers are late", "StateMachine/Applying/EntryApplier.cs",
             "SkipTo(backupTime)", "SkipTo(0 * backupTime)")
             with { Needs = "ledger,backup,new cluster" },
+        ForProduct("init: a new group serves at once", "Node/Identity/GroupBootstrapper.cs",
+            "|| state.Init.NeedsInit != false;", "|| state.Init.NeedsInit is null;") with { Needs = "new group" },
+        ForProduct("init: a client moves to another cluster", "Client/KnownServers.cs",
+            "(_hasLocalServerHadData || !_isProvisional)", "(_hasLocalServerHadData || (_isProvisional && _term < 0))")
+            with { Needs = "new group" },
         new("writes admitted into the disk reserve", "Node/Leader/Proposals/ProposalValidator.cs",
             "return GetDiskRejection(proposal);", "return GetDiskRejection(proposal) as InvalidRequest;"),
         new("follower does not report its low disk", "Node/Follower/HeartbeatHandler.cs",

@@ -48,6 +48,7 @@ internal sealed class EntityService(SimulatedCluster cluster, string name) : Ser
     {
         AddKeys();
         _client = EntityClient.Start(System, _settings, ClientSettings.Contacts);
+        Track(_client.Client);
         StartResidents();
         Cluster.Spawn(async () =>
         {

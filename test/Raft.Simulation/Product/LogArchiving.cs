@@ -1,3 +1,4 @@
+using Raft.Actors.Client;
 using Raft.Actors.Node;
 using Raft.Backups;
 using Raft.Backups.Archiving;
@@ -293,7 +294,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
                 // The operator means this group, and not one that replaces it before the request arrives.
                 var group = service.Group.Leader!.Node!.Value.Configuration.Identity;
-                await Cluster.TryAsync(service.Backup.OpenAsync(group, service.Admin.Settings.Timeout, default));
+                await Cluster.TryAsync(GroupInit.OpenAsync(service.Admin, group, service.Admin.Settings.Timeout, default));
             }
         }
 
@@ -456,7 +457,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         var claimedAt = history is null ? null : _processes.Values.Max(process => FindClaim(process, history));
         _isRestoringLoss = true;
         var lostAt = Cluster.Now;
-        service.Deploy();
+        service.Redeploy();
         var mustWait = _mustWait;
         var rewind = new Rewind(lostAt, service.Keys.ToDictionary(static key => key, static _ => Array.Empty<long>()));
 

@@ -82,7 +82,7 @@ internal static class RecoveryActions
         {
             await CloseAsync(service);
             var rewind = BeginRewind(service, static _ => []);
-            service.Deploy();
+            service.Redeploy();
             await RepeatRestoreAsync(service, backup, new RestoreOptions());
             await EndRestoreAsync(service, rewind, backup);
         });
@@ -98,12 +98,42 @@ internal static class RecoveryActions
 
         await ExclusivelyAsync(run, service, async () =>
         {
+            var cluster = run.Cluster;
+            var frontEnd = service.StartFrontEnd();
+            service.VerifiedGroup = default;
+            var isBound = service.Group.Leader?.Node?.Configuration.IsAwaitingRestore == false
+                && await ReachesLeaderAsync() && await ReachesLeaderAsync() && !service.VerifiedGroup.IsNone;
             await CloseAsync(service);
             var rewind = BeginRewind(service, static _ => []);
-            service.Deploy();
-            await run.Cluster.UntilAsync(() => service.Group.Leader is not null);
-            rewind.End = run.Cluster.Now;
+            service.Redeploy();
+            await cluster.UntilAsync(() => service.Group.Leader is not null);
+            rewind.End = cluster.Now;
+            await InitializeAsync(service);
+            if (isBound && await ReachesLeaderAsync())
+            {
+                cluster.Report($"a running client has moved to another cluster; {service.Name}");
+            }
+
+            cluster.World.System.Stop(frontEnd.Actor);
+
+            Task<bool> ReachesLeaderAsync() =>
+                cluster.TryAsync(frontEnd.RequestAsync<IRaftReply>(new VerifyLeader(), TimeSpan.FromSeconds(2)));
         });
+    }
+
+    private static async Task InitializeAsync(Service service)
+    {
+        if (service.NeedsInit && service.Group.Leader?.Node is { Configuration.IsAwaitingRestore: false })
+        {
+            service.Cluster.Report($"servers that have lost their disks serve without init; {service.Name}");
+        }
+
+        // The operator of an archive opens its group, or restores it.
+        while (service is { NeedsInit: true, Archiving: null }
+            && !await service.Cluster.TryAsync(service.Admin.InitializeAsync()))
+        {
+            await service.Cluster.PauseAsync();
+        }
     }
 
     /// <summary>Loses all replicas of a group but one, which may lag, and recovers the group from that one.</summary>

@@ -12,6 +12,7 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     protected const int Callers = 2;
 
     private readonly TimeSpan[] _succeededAt = new TimeSpan[Callers];
+    private readonly List<RaftClient> _running = [];
     private bool _isRecovering;
 
     public SimulatedCluster Cluster => cluster;
@@ -26,6 +27,12 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     public ReplicaGroup Group { get; private set; } = null!;
 
     public Deployment Deployment { get; private set; } = null!;
+
+    /// <summary>Whether the servers run without <c>raft.auto-init</c>. Those of the first deployment have it.</summary>
+    public bool NeedsInit { get; private set; }
+
+    /// <summary>The identity that the last <see cref="VerifyLeader"/> named. Only a check of the clients sends that.</summary>
+    public GroupIdentity VerifiedGroup { get; set; }
 
     /// <summary>The member that the operator wants as a nonvoter for now; none if all are to vote.</summary>
     public ServerId Demoted { get; set; }
@@ -89,7 +96,7 @@ internal abstract class Service(SimulatedCluster cluster, string name)
 
         // The HTTP gateway gives each attempt the whole timeout.
         var settings = ClientSettings with { AttemptTimeout = TimeSpan.FromSeconds(Random.Pick(2, 2, 10)) };
-        Admin = RaftClient.Start(System, settings);
+        Admin = Track(RaftClient.Start(System, settings));
         StartClients();
         Archiving?.StartChecks();
         foreach (var caller in Enumerable.Range(0, Callers))
@@ -98,27 +105,22 @@ internal abstract class Service(SimulatedCluster cluster, string name)
         }
     }
 
-    /// <summary>Starts the servers with empty disks, in place of any earlier ones.</summary>
-    public void Deploy()
+    /// <summary>Replaces the servers with empty ones, and restarts the clients, which would stay with the lost cluster.</summary>
+    public void Redeploy()
     {
-        Hosts?.Processes.ForEach(static process => process.Kill());
-        Archiving?.OnDeploying();
-        Deployment = new Deployment(this);
-        _isRecovering = false;
-        Hosts = new SimulatedHosts(cluster.World, cluster.Plan.Group, name, prefix: $"{name}{cluster.NextNumber()}-")
+        Hosts.Processes.ForEach(static process => process.Kill());
+        NeedsInit = SeededRandom.Stream(cluster.World.Seed, "init").Chance(0.7);
+        Deploy();
+        cluster.Spawn(async () =>
         {
-            Configure = Configure,
-            Started = OnStarted,
-            NodeStepped = server => Group.OnStepped(server),
-        };
-        Group = new ReplicaGroup(this, Hosts);
-        Hosts.Processes.ForEach(process => process.StepClock(cluster.Clocks.OffsetOf(process.Id)));
-        Hosts.Processes.ForEach(static process => process.StartProcess());
-        if (cluster.IsHealed)
-        {
-            Hosts.Heal();
-        }
+            // A status of the lost cluster may still be on its way to a client.
+            await cluster.UntilAsync(() => Group.Leader is not null);
+            _running.ForEach(static client => client.Actor.Tell(new ForgetCluster()));
+        });
     }
+
+    /// <summary>Starts a client that is never restarted.</summary>
+    public RaftClient StartFrontEnd() => RaftClient.Start(System, ClientSettings, $"{name}-client-{cluster.NextNumber()}");
 
     /// <summary>Describes a client that has not succeeded with a call that began after a time; null if all have.</summary>
     public virtual string? FindStalled(TimeSpan since) => _succeededAt.Min() < since ? $"a client of {name} is stalled" : null;
@@ -167,7 +169,14 @@ internal abstract class Service(SimulatedCluster cluster, string name)
         Keys.AddRange(Enumerable.Range(0, 2).Select(key => new KeyHistory(cluster, $"k{key}-{Random.Next(1000)}", Rewinds)));
 
     protected RaftClient Connect(RaftClientSettings settings) =>
-        RaftClient.Start(System, settings, $"{name}-client-{cluster.NextNumber()}");
+        Track(RaftClient.Start(System, settings, $"{name}-client-{cluster.NextNumber()}"));
+
+    /// <summary>Adds a client to those that <see cref="Redeploy"/> restarts.</summary>
+    protected RaftClient Track(RaftClient client)
+    {
+        _running.Add(client);
+        return client;
+    }
 
     /// <summary>Creates the state machine of a replica. The replica is null for a backup.</summary>
     protected abstract IStateMachine NewMachine(Replica? replica, ChangeFeed feed);
@@ -188,6 +197,26 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     protected abstract object QueryOf(KeyHistory key);
 
     protected abstract long[] Decode(object result);
+
+    private void Deploy()
+    {
+        Archiving?.OnDeploying();
+        Deployment = new Deployment(this);
+        _isRecovering = false;
+        Hosts = new SimulatedHosts(cluster.World, cluster.Plan.Group, name, prefix: $"{name}{cluster.NextNumber()}-")
+        {
+            Configure = Configure,
+            Started = OnStarted,
+            NodeStepped = server => Group.OnStepped(server),
+        };
+        Group = new ReplicaGroup(this, Hosts);
+        Hosts.Processes.ForEach(process => process.StepClock(cluster.Clocks.OffsetOf(process.Id)));
+        Hosts.Processes.ForEach(static process => process.StartProcess());
+        if (cluster.IsHealed)
+        {
+            Hosts.Heal();
+        }
+    }
 
     private async Task CallRepeatedlyAsync(int caller)
     {
@@ -215,6 +244,7 @@ internal abstract class Service(SimulatedCluster cluster, string name)
         Hosts.Network.OnRequest = (receiver, request) =>
         {
             OnRequest(receiver, request);
+            VerifiedGroup = request is VerifyLeader verify ? verify.Group : VerifiedGroup;
             return Backups.OnRequest(replica.Group, receiver, request);
         };
         Hosts.Network.OnSend = (sender, message, _) =>
@@ -235,6 +265,7 @@ internal abstract class Service(SimulatedCluster cluster, string name)
             {
                 Integrity = cluster.Plan.Integrity with { CheckReplay = !replica.AcceptsReplay },
                 ShutdownOnRemove = false,
+                AutoInit = !NeedsInit,
                 ApplyOnFollower = cluster.Plan.ApplyOnFollower,
                 Reads = environment.Settings.Reads with { Lease = cluster.Plan.HasLeaderLeases },
                 Journal = environment.Settings.Journal with { CacheBytes = cluster.Plan.LogCacheBytes },

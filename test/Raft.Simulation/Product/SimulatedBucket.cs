@@ -1,4 +1,4 @@
-using Raft.Backups;
+using Raft.Actors.Common.Dispatch;
 using Raft.Backups.Stores;
 using Raft.TestKit.World;
 

@@ -81,6 +81,17 @@ public sealed class NodeStateTests
     }
 
     [Theory]
+    [InlineData("[{ id = n1, address = \"akka.tcp://raft@n1:1\" }]", true)]
+    [InlineData("[]", false)]
+    public void Empty_server_that_lists_only_itself_joins_no_group(string servers, bool isRejected)
+    {
+        var empty = new NodeComponentFixture($"servers = {servers}", isEmpty: true);
+        var heartbeat = new Heartbeat(_fixture.HeaderFrom(Server2), 1);
+
+        Assert.Equal(isRejected, new PeerValidator(empty.State, empty.Output).TryReject(heartbeat, wasSolicited: false));
+    }
+
+    [Theory]
     [InlineData(false, false, false)]
     [InlineData(true, false, false)]
     [InlineData(false, true, false)]
@@ -91,8 +102,8 @@ public sealed class NodeStateTests
         empty.State.Identity.InitializeJournal(static () => 5);
         empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters));
         empty.FlushJournal();
-        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server2), null) { IsLogArchived = second });
-        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server3), null) { IsLogArchived = third });
+        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server2), null) { MustWait = second });
+        empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server3), null) { MustWait = third });
         Assert.Equal(3, empty.State.Configuration.Servers.Length);
         Assert.Equal(first || second || third, empty.State.Configuration.IsAwaitingRestore);
     }

@@ -427,6 +427,11 @@ internal static class Samples
         {
             Upgrade = new(1, 2, CanRollBack: true) { Waiting = ["increments"], Obstacle = "n2 is down" },
         }),
+        ("RaftStatus/new-group", CheckedStatus() with
+        {
+            NewGroup = new(NeedsInit: true, "/data/bank/n1", "memory"),
+            Archive = new() { HasPredecessor = false },
+        }),
         ("HeartbeatResponse/level", new HeartbeatResponse(Identified, 300) { State = new(131, 0) { SupportedLevel = 2 } }),
         ("BootstrapVoteResponse/level", new BootstrapVoteResponse(Identified, null) { SupportedLevel = 2 }),
         ("BootstrapEntryWritten/level", new BootstrapEntryWritten(Identified, Servers.AtLevel(2))),

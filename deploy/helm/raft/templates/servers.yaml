@@ -115,6 +115,17 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           lifecycle:
+            # It runs in the background, because the pod gets its DNS name only after this hook.
+            postStart:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    left=$(($(cat /init/until 2> /dev/null || echo 0) - $(date +%s)))
+                    if [ "$Raft__ServerId" = {{ $name }}-0 ] && [ $left -gt 0 ]; then
+                      raftctl init --wait $left > /proc/1/fd/1 2>&1 &
+                    fi
             # The service stops sending requests first. The hook writes to the server's log.
             preStop:
               exec:
@@ -123,6 +134,7 @@ spec:
             - { name: data, mountPath: /data }
             # Without a subPath, renewed certificates reach the running pod.
             - { name: certificates, mountPath: /certificates, readOnly: true }
+            - { name: init, mountPath: /init, readOnly: true }
             - { name: tools, mountPath: /tools, readOnly: true }
             - { name: tools, mountPath: /usr/local/bin/raftctl, subPath: raftctl, readOnly: true }
             - { name: tmp, mountPath: /tmp }
@@ -132,6 +144,7 @@ spec:
       volumes:
         - name: certificates
           secret: { secretName: {{ $name }}, defaultMode: 0440 }
+        - { name: init, configMap: { name: {{ $name }}-init, optional: true } }
         - { name: tools, emptyDir: {} }
         - { name: tmp, emptyDir: {} }
         {{- with .Values.backup.claim }}

@@ -1,4 +1,4 @@
-namespace Raft.Backups;
+namespace Raft.Actors.Common.Dispatch;
 
 /// <summary>Waits in client code that the simulation runs, and cancels.</summary>
 internal static class Delays

@@ -1,0 +1,13 @@
+namespace Raft.Messages;
+
+/// <summary>A server's part in a new group that waits for an operator.</summary>
+/// <param name="NeedsInit">Whether the server requires <c>init</c>, even if no log archive has a predecessor.</param>
+/// <param name="Directory">The server's directory; null if its journal is elsewhere.</param>
+/// <param name="EphemeralKind">The kind of storage that ends with its container or machine; otherwise null.</param>
+internal sealed record NewGroupStatus(bool NeedsInit, string? Directory, string? EphemeralKind)
+{
+    /// <summary>Says why a group waits, and what to do.</summary>
+    public string Describe(ServerId server) => "the group is new and empty, and refuses requests. If it should have data, check "
+        + (Directory is null ? "the servers' database" : $"the servers' directories ({server} uses {Directory})")
+        + ", or restore it. Otherwise run 'raftctl init' (docs/operations/deployment.md, New cluster)";
+}

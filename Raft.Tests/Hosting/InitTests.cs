@@ -1,0 +1,128 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.Actors.Storage.Files;
+using Raft.Hosting;
+using Raft.Tests.AspNetCore;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>Tests when a new group waits for an operator, and what <c>init</c> checks.</summary>
+public sealed class InitTests : IDisposable
+{
+    private static readonly InitOptions Forced = new() { Force = true };
+
+    private readonly TemporaryDirectory _directory = new();
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task New_cluster_refuses_requests_and_names_its_directory_until_init()
+    {
+        await using var app = await StartAsync("Production", ["first"]);
+        var runtime = RuntimeOf(app);
+        Assert.True(await WaitsAsync(runtime, "first"));
+
+        var refused = await Assert.ThrowsAsync<RaftRequestException>(
+            () => runtime.GetClient("first").ApplyAsync(new byte[1], TimeSpan.FromSeconds(1)));
+        Assert.Contains("raftctl init", refused.Message, StringComparison.Ordinal);
+        var (status, health, _) = await app.GetAsync("/raft/health/ready");
+        Assert.Equal(503, status);
+        Assert.Contains(Path.Combine(_directory.Path, "first", "n1"), (string?)health["reason"], StringComparison.Ordinal);
+
+        Assert.Equal(["first"], await runtime.InitializeAsync(Forced));
+        await runtime.GetDictionary<string, string>("first").SetAsync("key", "value");
+        Assert.Empty(await runtime.InitializeAsync());
+    }
+
+    [Theory]
+    [InlineData("Development", "AutoInit=false")]
+    [InlineData("Production", "AutoInit=true")]
+    public async Task Trial_and_disposable_cluster_serve_at_once(string environment, string setting)
+    {
+        await using var app = await StartAsync(environment, ["first"], setting);
+
+        Assert.False(await WaitsAsync(RuntimeOf(app), "first"));
+    }
+
+    [Fact]
+    public async Task Waiting_group_is_ready_only_for_a_first_rollout()
+    {
+        await using var app = await StartAsync("Production", ["first"], "ReadyBeforeBootstrap=true");
+
+        Assert.True(await WaitsAsync(RuntimeOf(app), "first"));
+        Assert.Equal(200, (await app.GetAsync("/raft/health/ready")).Status);
+    }
+
+    [Fact]
+    public async Task Added_group_needs_no_init_only_beside_a_group_that_serves_from_the_same_directory()
+    {
+        await using (var app = await StartAsync("Production", ["first", "waiting"]))
+        {
+            Assert.True(await RuntimeOf(app).GetClient("first").InitializeAsync(Forced));
+            Assert.True(await WaitsAsync(RuntimeOf(app), "waiting"));
+            await app.StopAsync();
+        }
+
+        await using var next = await StartAsync(
+            "Production", ["first", "waiting", "added", "apart"],
+            $"Groups:apart:Storage:Directory={Path.Combine(_directory.Path, "elsewhere")}");
+
+        Assert.False(await WaitsAsync(RuntimeOf(next), "first"));
+        Assert.False(await WaitsAsync(RuntimeOf(next), "added"));
+        Assert.True(await WaitsAsync(RuntimeOf(next), "waiting"));
+        Assert.True(await WaitsAsync(RuntimeOf(next), "apart"));
+    }
+
+    [Theory]
+    [InlineData(null, false, false, false, null)]
+    [InlineData("memory", false, false, true, typeof(ConfigurationRefused))]
+    [InlineData("memory", false, true, false, null)]
+    [InlineData(null, true, true, false, typeof(ConfigurationRefused))]
+    [InlineData(null, true, false, true, null)]
+    [InlineData(null, null, true, false, typeof(Unavailable))]
+    [InlineData(null, null, false, true, null)]
+    public void Each_option_of_init_skips_only_its_own_check(
+        string? ephemeralKind, bool? hasPredecessor, bool force, bool ignoreArchive, Type? expected)
+    {
+        var status = new RaftStatus
+        {
+            NewGroup = new(NeedsInit: true, "/data", ephemeralKind),
+            Archive = new() { HasPredecessor = hasPredecessor },
+        };
+
+        var obstacle = GroupInit.FindObstacle(
+            [(new ServerId("n1"), status)], new() { Force = force, IgnoreArchive = ignoreArchive });
+
+        Assert.Equal(expected, obstacle?.GetType());
+    }
+
+    [Fact]
+    public void Init_waits_for_a_voter_that_has_not_reported_its_directory() =>
+        Assert.IsType<Unavailable>(GroupInit.FindObstacle([(new ServerId("n1"), null)], new()));
+
+    [RootFact]
+    public void Directory_in_memory_is_recognized() => Assert.Equal("memory", Disks.FindEphemeralKind("/dev/shm"));
+
+    private static RaftRuntime RuntimeOf(WebApplication app) => app.Services.GetRequiredService<RaftRuntime>();
+
+    // Without an identity, the request only waits for a leader.
+    private static async Task<bool> WaitsAsync(RaftRuntime runtime, string group) =>
+        (await runtime.GetClient(group).RequestAsync<ConfigurationInfo>(new OpenGroup(default), TimeSpan.FromMinutes(1)))
+            .Configuration.IsAwaitingRestore;
+
+    private async Task<WebApplication> StartAsync(string environment, string[] groups, params string[] settings)
+    {
+        var builder = TestApplication.CreateBuilder(
+            environment,
+            ["AutoInit=false", "ServerId=n1", "Servers=n1@127.0.0.1:0", $"Storage:Directory={_directory.Path}", .. settings]);
+        builder.Services.AddRaft(raft => Array.ForEach(groups, group => raft.AddDictionary<string, string>(group, group)));
+        builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
+        var app = builder.Build();
+        app.MapRaft(operate: "all");
+        await app.StartAsync();
+        return app;
+    }
+}
