@@ -87,6 +87,7 @@ public sealed partial class RaftClient
     public static RaftClient Start(ActorSystem system, RaftClientSettings settings, string? name = null)
     {
         SystemDefaults.AddTo(system);
+        Remoting.Of(system).RequireProtection();
         var group = settings.Validate().Group;
         var extended = (ExtendedActorSystem)system;
         if (!settings.Contacts.IsDefaultOrEmpty && !settings.Contacts.Any(contact => AddressScheme.IsUsable(extended, contact)))

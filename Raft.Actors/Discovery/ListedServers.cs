@@ -55,10 +55,11 @@ internal sealed class ListedServers(string self, Configuration listed)
 
         var hasLeader = status is { LeaderId.IsNone: false };
         var addresses = configuration.Servers
-            .Where(member => !hasLeader || GetDifferingAddress(member) is not null)
+            .Where(member => !hasLeader || GetDifferingAddress(member) is not null || WithOwnTls(member.Address) != member.Address)
             .SelectMany(member => discovered.Any(server => server.Id == member.Id && server.Address == member.Address)
                 ? [member.Address]
                 : new[] { member.Address, GetDifferingAddress(member) ?? member.Address })
+            .Select(WithOwnTls)
             .ToList();
         return new ClusterView(
             self,
@@ -68,6 +69,8 @@ internal sealed class ListedServers(string self, Configuration listed)
                     .Select(static address => new ClusterMember(address, IsReachable: true)),
             ]);
     }
+
+    private string WithOwnTls(string address) => AddressScheme.WithTlsOf(self, address);
 
     /// <summary>
     /// Returns a member's address from the settings if it differs from the one in the log. Returns null if the address in the

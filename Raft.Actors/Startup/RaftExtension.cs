@@ -73,6 +73,7 @@ public sealed class RaftExtension : IExtension
     internal IActorRef StartServer(
         RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes, IReplicaLayerFactory? layer)
     {
+        Remoting.Of(_system).RequireProtection();
         settings = settings.Validate() with
         {
             Journal = settings.Journal with { Plugin = SelectJournalPlugin(settings) },
@@ -108,7 +109,6 @@ public sealed class RaftExtension : IExtension
         if (Interlocked.Exchange(ref _hasCheckedRemoting, 1) == 0)
         {
             WarnIfNoInboundFilter();
-            WarnIfExposed();
         }
 
         OwnCertificateCheck.Find(_system)?.AddServer(settings.Group, settings.ServerId, _system.Provider.DefaultAddress.Host!);
@@ -220,25 +220,6 @@ public sealed class RaftExtension : IExtension
                 + "reach the port can make this process instantiate any type. Use RaftRemoting.Defaults as a fallback of "
                 + "the actor system's configuration (docs/operations/security.md, Inbound filter)",
                 transport, type);
-        }
-    }
-
-    /// <summary>
-    /// Logs a warning if the remoting port is exposed without protection. The standalone host (Raft.Host) refuses to start in
-    /// that case. The library only warns, because the network may be secured in a way that it cannot see, and an upgrade must
-    /// not keep an application from starting.
-    /// </summary>
-    private void WarnIfExposed()
-    {
-        if (_system.Provider is Akka.Remote.IRemoteActorRefProvider
-            && !_system.Settings.Config.GetBoolean("raft.tls.insecure", false)
-            && RaftRemoting.ExposureOf(_system.Settings.Config) is { } exposure)
-        {
-            Logging.GetLogger(_system, typeof(RaftExtension)).Warning(
-                "INSECURE: {Exposure}: anyone who can reach it can read and change all data "
-                    + "(docs/operations/security.md, Certificates; "
-                + "raft.tls.insecure = on silences this warning)",
-                exposure);
         }
     }
 

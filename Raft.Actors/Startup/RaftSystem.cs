@@ -3,6 +3,7 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Transport;
 using Raft.Settings;
 
 namespace Raft;
@@ -126,6 +127,7 @@ public static class RaftSystem
             .WithFallback(QuietDefaults)
             .WithFallback(RaftRemoting.Defaults);
         RaftRemoting.RequireCertificate(complete);
+        Remoting.RequireProtection(complete);
         return complete;
     }
 

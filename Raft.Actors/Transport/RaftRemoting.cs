@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Raft.Actors.Transport.Identity;
@@ -74,46 +72,6 @@ public static class RaftRemoting
         catch (ConfigurationException exception)
         {
             throw new RaftConfigurationException(exception.Message, exception);
-        }
-    }
-
-    /// <summary>
-    /// Checks whether Akka.Remote listens on a non-loopback address without mutual TLS, in which case anyone who can reach
-    /// the port can send messages.
-    /// </summary>
-    /// <param name="systemConfig">The actor system's configuration.</param>
-    /// <returns>A description of the exposure, or <see langword="null"/> if there is none.</returns>
-    /// <remarks>
-    /// A host name is resolved on this machine. A name that does not resolve is not reported here, because it causes an error
-    /// elsewhere.
-    /// </remarks>
-    internal static string? ExposureOf(Config systemConfig)
-    {
-        ArgumentNullException.ThrowIfNull(systemConfig);
-        var ssl = $"{Tcp}.ssl";
-        if (systemConfig.GetBoolean($"{Tcp}.enable-ssl", false)
-            && systemConfig.GetBoolean($"{ssl}.require-mutual-authentication", true)
-            && !systemConfig.GetBoolean($"{ssl}.suppress-validation", false))
-        {
-            return null;
-        }
-
-        var host = systemConfig.GetString($"{Tcp}.hostname", string.Empty);
-        return IsLoopback(host) ? null
-            : $"Akka.Remote listens on {(host.Length == 0 ? "all addresses" : host)} ({Tcp}.hostname) without mutual TLS";
-    }
-
-    private static bool IsLoopback(string host)
-    {
-        try
-        {
-            var addresses = host.Length == 0 ? [IPAddress.Any]
-                : IPAddress.TryParse(host.Trim('[', ']'), out var literal) ? [literal] : Dns.GetHostAddresses(host);
-            return addresses.All(IPAddress.IsLoopback);
-        }
-        catch (Exception exception) when (exception is SocketException or ArgumentException)
-        {
-            return true;
         }
     }
 

@@ -1,3 +1,4 @@
+using Akka.Configuration;
 using Raft.Actors.Transport.Classic;
 
 namespace Raft.Actors.Transport;
@@ -6,4 +7,21 @@ namespace Raft.Actors.Transport;
 internal static class Remoting
 {
     public static IRemoting Of(ActorSystem system) => ClassicRemoting.Of(system);
+
+    /// <summary>
+    /// Refuses an unprotected port before anything is opened. The transport checks again, because only it sees the configuration
+    /// of an actor system that the application creates.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">The port is unprotected, or a TLS setting would be ignored.</exception>
+    public static void RequireProtection(Config config)
+    {
+        if (ProviderSelection.GetProvider(config.GetString("akka.actor.provider")) is not ProviderSelection.Local)
+        {
+            new PortProtection(config).Require();
+        }
+    }
+
+    /// <summary>Describes a port beyond loopback that lacks mutual TLS, and whether the settings allow it; null if none.</summary>
+    public static (string Text, bool IsAllowed)? FindExposure(Config config) =>
+        new PortProtection(config) is var port && port.FindExposure() is { } text ? (text, port.IsInsecureAllowed) : null;
 }

@@ -69,16 +69,21 @@ internal sealed class UserList(ImmutableArray<User> users)
     public User? FindByCertificate(X509Certificate2 certificate) =>
         _usersByCertificate.GetValue(certificate, presented => new StrongBox<User?>(ResolveUser(presented))).Value;
 
-    /// <summary>Gives each user's client certificate the same role on the Raft port.</summary>
+    /// <summary>Gives each user's client certificate the same role on the Raft port, if that checks identities.</summary>
     /// <exception cref="RaftConfigurationException"><c>raft.tls.roles</c> gives a user another role.</exception>
     public Config AddRolesTo(Config config)
     {
-        var listed = IdentitySettings.Create(config).Roles;
-        if (users.FirstOrDefault(user => listed.GetValueOrDefault(user.Name, user.Role) != user.Role) is { } conflicting)
+        var identity = IdentitySettings.Create(config);
+        if (users.FirstOrDefault(user => identity.Roles.GetValueOrDefault(user.Name, user.Role) != user.Role) is { } conflicting)
         {
             throw new RaftConfigurationException(
                 $"raft.tls.roles.{conflicting.Name} differs from {Section}.{conflicting.Name}.role; a user has one role on both "
                 + "ports, so remove the first");
+        }
+
+        if (identity.Mode == IdentityMode.Off)
+        {
+            return config;
         }
 
         var roles = users.Select(static user => $"{HoconText.Quote(user.Name)} = {user.Role.ToString().ToLowerInvariant()}");

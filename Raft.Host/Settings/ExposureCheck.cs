@@ -1,4 +1,5 @@
 using System.Net;
+using Raft.Actors.Transport;
 
 namespace Raft.Host.Settings;
 
@@ -45,7 +46,7 @@ internal static class ExposureCheck
         }
 
         return exposed.Length == 0 ? null
-            : $"INSECURE, allowed by host.insecure: {Text(exposed)}. Anyone who can reach it can read and change all data";
+            : $"INSECURE, as the settings allow: {Text(exposed)}. Anyone who can reach it can read and change all data";
     }
 
     private static string Text((ExposedListener Listener, InsecureMode)[] listeners) =>
@@ -53,9 +54,9 @@ internal static class ExposureCheck
 
     private static IEnumerable<ExposedListener> FindExposedListeners(NodeConfiguration configuration)
     {
-        if (RaftRemoting.ExposureOf(configuration.System) is { } remoting)
+        if (Remoting.FindExposure(configuration.System) is var (remoting, isAllowed))
         {
-            yield return new ExposedListener(remoting, InsecureMode.On);
+            yield return new ExposedListener(remoting, isAllowed ? InsecureMode.Off : InsecureMode.On);
         }
 
         var http = configuration.Host.Http;

@@ -82,9 +82,11 @@ internal sealed record NodeConfiguration(
             FrameSizeCheck.Validate(remote, group);
         }
 
-        // Suppress the library's warning about unprotected listeners, which ExposureCheck already rejects or reports.
-        config = config.WithFallback(UntrustedModeConfig(groups))
-            .WithFallback(ConfigurationFactory.ParseString("raft.tls.insecure = on"));
+        config = config.WithFallback(UntrustedModeConfig(groups));
+        if (host.Insecure == InsecureMode.On)
+        {
+            config = ConfigurationFactory.ParseString("raft.tls.insecure = on").WithFallback(config);
+        }
 
         // The builder would take the library's defaults, which are added below, for the user's choice, and keep them.
         config = config.WithFallback(GroupSections.WrapSection("raft", KeyValueLogLimits.Current.Root));

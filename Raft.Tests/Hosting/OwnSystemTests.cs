@@ -33,6 +33,7 @@ public sealed class OwnSystemTests
         {
             services.AddAkka("raft", akka => akka.AddHocon(
                 $$"""
+                raft.tls { authority = {{HoconText.Quote(authority.WriteAuthority(directory["ca.pem"]))}}, identities = off }
                 akka {
                   actor.provider = remote
                   loglevel = OFF

@@ -53,7 +53,7 @@ internal sealed class HostGroup : IDisposable
         })))];
     }
 
-    /// <summary>Configures a group whose hosts present a certificate from a CA in the machine's trust store.</summary>
+    /// <summary>Configures a group whose hosts present a certificate without an identity.</summary>
     public static HostGroup WithTls(ITestOutputHelper log, TemporaryDirectory directory, Certificates authority, int size)
     {
         var (trusted, certificate) =
@@ -62,8 +62,8 @@ internal sealed class HostGroup : IDisposable
             log,
             options => options with
             {
-                Configuration = options.Configuration + Certificates.Settings(certificate),
-                Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
+                Configuration = options.Configuration + Certificates.Settings(certificate)
+                    + $"raft.tls {{ authority = \"{trusted}\", identities = off }}\n",
             },
             size,
             scheme: "akka.ssl.tcp");

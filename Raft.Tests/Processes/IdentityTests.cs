@@ -228,8 +228,8 @@ public sealed class IdentityTests(ITestOutputHelper output)
                 options => options with
                 {
                     Configuration = options.Configuration
-                        + TlsHocon(string.Empty, authority.WriteServer(directory[options.Id + ".pfx"])),
-                    Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
+                        + TlsHocon(trusted, authority.WriteServer(directory[options.Id + ".pfx"]))
+                        + "raft.tls.identities = off\n",
                 },
                 scheme: "akka.ssl.tcp");
             await group.StartAsync();
@@ -237,7 +237,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
             await load.ProgressAsync(group);
 
             // One server runs with identities = log while the others' certificates do not carry identities yet.
-            await RestartAsync(group, group.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
+            await RestartAsync(group, group.Hosts[0], "raft.tls.identities = log\n");
             await load.ProgressAsync(group);
             await WaitForLogAsync(group, group.Hosts[0], "raft.tls.identities = on would reject");
 
@@ -250,7 +250,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
 
             foreach (var host in group.Hosts)
             {
-                await RestartAsync(group, host, $"raft.tls {{ authority = \"{trusted}\" }}\n");
+                await RestartAsync(group, host, "raft.tls.identities = auto\n");
                 await load.ProgressAsync(group);
             }
 

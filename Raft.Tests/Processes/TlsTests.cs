@@ -11,11 +11,6 @@ public sealed class TlsTests(ITestOutputHelper output)
 {
     private const long HighTerm = 1000;
 
-    /// <summary>
-    /// Uses the machine's trust store, as before <c>raft.tls</c> existed. <see cref="IdentityTests"/> covers a pinned CA.
-    /// </summary>
-    private const string UseMachineTrustStore = "raft.tls.authority = \"\"\n";
-
     [Fact]
     public async Task Group_with_TLS_serves_writes_and_ignores_senders_without_a_certificate_from_its_CA()
     {
@@ -29,8 +24,7 @@ public sealed class TlsTests(ITestOutputHelper output)
             {
                 Files = [RepositoryFile("hocon/tls.conf")],
                 Configuration = options.Configuration + Certificate(authority.WriteServer(directory[options.Id + ".pfx"]))
-                    + UseMachineTrustStore,
-                Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
+                    + $"raft.tls {{ authority = \"{trusted}\", identities = off }}\n",
             },
             scheme: "akka.ssl.tcp");
         await group.StartAsync();

@@ -11,6 +11,7 @@ x-bank: &bank
   working_dir: /bank
   environment:
     BANK_HOSTS: b1,b2,b3
+    Raft__Tls__Insecure: "true"
   # Akka.Cluster terminates the process of a downed member. Restart it, because the Raft group needs that server.
   restart: unless-stopped
   stop_grace_period: 30s

@@ -14,6 +14,7 @@ x-settings: &settings
   Cluster__Seeds: s1:4054,s2:4054,s3:4054
   Raft__Servers: s1@s1:4053,s2@s2:4053,s3@s3:4053
   Raft__Storage__Directory: /data
+  Raft__Tls__Insecure: "true"
   # The sample's data is disposable. Otherwise, remove this and run `raftctl init` once.
   Raft__AutoInit: "true"
 

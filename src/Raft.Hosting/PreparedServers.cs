@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Akka.Remote;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Transport;
 using Raft.Settings;
 
 namespace Raft.Hosting;
@@ -35,6 +36,7 @@ internal sealed class PreparedServers : IDisposable
     /// <param name="logging">The logging setup; see <see cref="SetupOf"/>.</param>
     public static RaftRuntime StartOwnSystem(RuntimeSettings settings, Setup? logging) => settings.WithSettingPaths(() =>
     {
+        Remoting.RequireProtection(settings.Config);
         using var prepared = new PreparedServers(settings);
         var system = prepared.CreateSystem(logging);
         try

@@ -14,6 +14,18 @@ internal static class AddressScheme
         return string.Join('.', ["akka", .. adapters, config.GetBoolean($"{Tcp}.enable-ssl", false) ? "ssl.tcp" : "tcp"]);
     }
 
+    /// <summary>
+    /// Returns a member's address with TLS turned on or off as in this process. The log keeps the scheme from before such a
+    /// change until a leader has been elected.
+    /// </summary>
+    public static string WithTlsOf(string self, string address)
+    {
+        const string Plain = ".tcp://";
+        const string Secure = ".ssl.tcp://";
+        var plain = address.Replace(Secure, Plain, StringComparison.Ordinal);
+        return self.Contains(Secure, StringComparison.Ordinal) ? plain.Replace(Plain, Secure, StringComparison.Ordinal) : plain;
+    }
+
     /// <summary>Returns whether an actor system has a transport for an address, or has no remoting to check it against.</summary>
     public static bool IsUsable(ExtendedActorSystem system, string address) =>
         system.Provider.DefaultAddress.HasLocalScope

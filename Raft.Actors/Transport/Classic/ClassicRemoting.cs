@@ -2,6 +2,7 @@ using Akka.Remote;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Actors.Transport.Peers;
+using Raft.Actors.Transport.Tls;
 
 namespace Raft.Actors.Transport.Classic;
 
@@ -61,6 +62,18 @@ internal sealed class ClassicRemoting(ExtendedActorSystem system) : IRemoting, I
                let type = config.GetString($"{section}.transport-class", string.Empty)
                where Type.GetType(type) != typeof(RaftTransport)
                select (section, type);
+    }
+
+    /// <inheritdoc />
+    public void RequireProtection()
+    {
+        var config = system.Settings.Config;
+
+        // Raft's transport has checked itself before it listened. One without a host name, such as a test's, has no port.
+        foreach (var (section, _) in FindUnfilteredTransports().Where(other => config.HasPath($"{other.Section}.hostname")))
+        {
+            new PortProtection(config, section, TlsSettings.SetupOf(system)).Require();
+        }
     }
 
     private sealed class Provider : ExtensionIdProvider<ClassicRemoting>

@@ -8,6 +8,7 @@ using Raft.Actors.Transport.Classic.Filtering;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
 using Raft.Actors.Transport.Sockets;
+using Raft.Actors.Transport.Tls;
 using Raft.Settings;
 
 namespace Raft.Actors.Transport.Classic;
@@ -43,7 +44,8 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
         Config = config;
         var identity = IdentitySettings.Create(system.Settings.Config);
         var filter = InboundFilterSettings.Create(system);
-        ValidateTlsSettings(identity, filter, config.GetBoolean("enable-ssl", false));
+        RequireFilter(identity, filter);
+        new PortProtection(system.Settings.Config, setup: TlsSettings.SetupOf(system)) { Transport = config }.Require();
         _inner = Create(system, config, identity);
         _filter = filter.Enabled
             ? new InboundFilter(
@@ -143,15 +145,8 @@ internal sealed class RaftTransport : Akka.Remote.Transport.Transport
         }
     }
 
-    /// <summary>Rejects <c>raft.tls</c> settings that would otherwise be silently ignored.</summary>
-    private static void ValidateTlsSettings(IdentitySettings identity, InboundFilterSettings filter, bool isSecure)
+    private static void RequireFilter(IdentitySettings identity, InboundFilterSettings filter)
     {
-        if (!identity.AuthorityFiles.IsEmpty && !isSecure)
-        {
-            throw new RaftConfigurationException(
-                "raft.tls.authority is set, but has no effect without akka.remote.dot-netty.tcp.enable-ssl = on");
-        }
-
         if (identity.Mode != IdentityMode.Off && !filter.Enabled)
         {
             throw new RaftConfigurationException(

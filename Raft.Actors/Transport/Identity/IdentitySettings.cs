@@ -25,9 +25,7 @@ internal sealed record IdentitySettings
     /// <summary>The enforcement mode (<c>raft.tls.identities</c>).</summary>
     public required IdentityMode Mode { get; init; }
 
-    /// <summary>
-    /// The PEM files of the trusted CAs (<c>raft.tls.authority</c>); empty to use the machine's trust store.
-    /// </summary>
+    /// <summary>The PEM files of the trusted CAs (<c>raft.tls.authority</c>); empty if none is set.</summary>
     public required ImmutableArray<string> AuthorityFiles { get; init; }
 
     /// <summary>Whether client certificates must carry an identity (<c>raft.tls.clients = named</c>).</summary>
@@ -143,10 +141,20 @@ internal sealed record IdentitySettings
         _ => throw new RaftConfigurationException($"{setting} = '{text}': use read, write or operate"),
     };
 
-    private static ImmutableDictionary<string, Role> ReadRoles(Hocon.HoconValue section) => section.IsObject()
-        ? section.GetObject().Items.ToImmutableDictionary(
-            static client => client.Key, static client => ParseRole($"{Section}.roles.{client.Key}", client.Value.GetString()))
-        : throw new RaftConfigurationException($"{Section}.roles = '{section}': use {{ NAME = ROLE }}");
+    private static ImmutableDictionary<string, Role> ReadRoles(Hocon.HoconValue section)
+    {
+        if (section.IsObject())
+        {
+            return section.GetObject().Items.ToImmutableDictionary(
+                static client => client.Key,
+                static client => ParseRole($"{Section}.roles.{client.Key}", client.Value.GetString()));
+        }
+
+        // HOCON merges objects, so only an empty string can override the roles of a fallback with none.
+        return section.IsString() && section.GetString() is ""
+            ? []
+            : throw new RaftConfigurationException($"{Section}.roles = '{section}': use {{ NAME = ROLE }}");
+    }
 
     private static ImmutableArray<KnownServer> ReadKnownServers(Config config, string group) =>
     [

@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Dispatch;
+using Raft.Settings;
 
 namespace Raft.Actors.Transport.Peers;
 
@@ -15,6 +16,9 @@ namespace Raft.Actors.Transport.Peers;
 internal sealed class RemotePeerResolver(ExtendedActorSystem system, string group) : IPeerResolver
 {
     /// <inheritdoc />
-    public IActorRef Resolve(Server server) =>
-        system.Provider.ResolveCurrent($"{server.Address}/user/{ServerPath.NameOf(group)}");
+    public IActorRef Resolve(Server server)
+    {
+        var address = AddressScheme.WithTlsOf(system.Provider.DefaultAddress.ToString(), server.Address);
+        return system.Provider.ResolveCurrent($"{address}/user/{ServerPath.NameOf(group)}");
+    }
 }

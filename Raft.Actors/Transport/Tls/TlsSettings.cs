@@ -94,7 +94,7 @@ internal sealed record TlsSettings
         return new CertificateFile(section.GetString("path", string.Empty), section.GetString("password", string.Empty), flags);
     }
 
-    private static DotNettySslSetup? SetupOf(ActorSystem system) =>
+    public static DotNettySslSetup? SetupOf(ActorSystem system) =>
         system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } setup ? setup.Value : null;
 
     private static X509Certificate2 LoadFromStore(Config section)

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Actors.Transport;
 using Raft.Host.Settings;
 
 namespace Raft.Tests.Host.Settings;
@@ -21,6 +22,7 @@ public sealed class ExposureCheckTests
     [InlineData(AllInterfaces, "host.insecure = on")]
     [InlineData(AllInterfaces + "\nhost.insecure = http", "host.insecure = on")]
     [InlineData(AllInterfaces + "\nhost.insecure = on", null)]
+    [InlineData(AllInterfaces + "\nraft.tls.insecure = on", null)]
     [InlineData(AllInterfaces + "\n" + Tls, null)]
     [InlineData(AllInterfaces + "\n" + Tls + "\nakka.remote.dot-netty.tcp.ssl.suppress-validation = on", "host.insecure = on")]
     [InlineData(
@@ -55,9 +57,9 @@ public sealed class ExposureCheckTests
     [InlineData("hostname = localhost", false)]
     [InlineData("hostname = \"::1\"", false)]
     [InlineData("hostname = \"::\"", true)]
-    [InlineData("hostname = \"no.such.host.invalid\"", false)]
+    [InlineData("hostname = \"no.such.host.invalid\"", true)]
     public void Akka_Remote_counts_as_exposed_when_it_listens_on_a_non_loopback_address(string tcp, bool isExposed) =>
         Assert.Equal(
             isExposed,
-            RaftRemoting.ExposureOf(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
+            Remoting.FindExposure(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
 }

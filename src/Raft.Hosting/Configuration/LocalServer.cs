@@ -45,7 +45,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
         var config = ConfigurationFactory.ParseString($$"""
             raft {
               client-only = off
-              tls { authority = "", identities = off }
+              tls { authority = "", identities = off, roles = "", default-role = write }
               groups {
                 {{string.Join('\n', groups.Select(group => SectionOf(group, userConfig)))}}
               }
