@@ -55,7 +55,8 @@ internal sealed class ListedServers(string self, Configuration listed)
 
         var hasLeader = status is { LeaderId.IsNone: false };
         var addresses = configuration.Servers
-            .Where(member => !hasLeader || GetDifferingAddress(member) is not null || WithOwnTls(member.Address) != member.Address)
+            .Where(member => !hasLeader || GetDifferingAddress(member) is not null
+                || WithOwnTls(member.Address) != member.Address)
             .SelectMany(member => discovered.Any(server => server.Id == member.Id && server.Address == member.Address)
                 ? [member.Address]
                 : new[] { member.Address, GetDifferingAddress(member) ?? member.Address })

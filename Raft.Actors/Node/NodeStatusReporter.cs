@@ -69,6 +69,7 @@ internal sealed class NodeStatusReporter(
             Build = state.Identity.Build,
             Integrity = health.Integrity.Status,
             Archive = state.Metrics.DescribeArchive?.Invoke(),
+            HasBackupKey = state.Metrics.HasBackupKey,
             NewGroup = state.Configuration.IsAwaitingRestore ? state.Init.Status : null,
             Upgrade = new(level, state.SupportedLevel, CanRollBack: storedLevel <= GroupLevel.OfPreviousRelease)
             {

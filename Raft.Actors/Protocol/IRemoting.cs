@@ -38,7 +38,7 @@ internal interface IRemoting
     /// <summary>Returns the enabled transports that have no inbound filter, each with its section and its class.</summary>
     IEnumerable<(string Section, string Class)> FindUnfilteredTransports();
 
-    /// <summary>Refuses an actor system that listens beyond loopback without mutual TLS, unless its settings allow that.</summary>
+    /// <summary>Refuses an actor system that listens beyond loopback without mutual TLS, unless a setting allows that.</summary>
     /// <exception cref="RaftConfigurationException">A port is unprotected, or a TLS setting would be ignored.</exception>
     void RequireProtection();
 }

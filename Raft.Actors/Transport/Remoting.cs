@@ -15,13 +15,13 @@ internal static class Remoting
     /// <exception cref="RaftConfigurationException">The port is unprotected, or a TLS setting would be ignored.</exception>
     public static void RequireProtection(Config config)
     {
-        if (ProviderSelection.GetProvider(config.GetString("akka.actor.provider")) is not ProviderSelection.Local)
+        if (config.GetString("akka.actor.provider") is "remote" or "cluster")
         {
             new PortProtection(config).Require();
         }
     }
 
-    /// <summary>Describes a port beyond loopback that lacks mutual TLS, and whether the settings allow it; null if none.</summary>
+    /// <summary>Describes a port beyond loopback that lacks mutual TLS, and whether that is allowed; null if none.</summary>
     public static (string Text, bool IsAllowed)? FindExposure(Config config) =>
         new PortProtection(config) is var port && port.FindExposure() is { } text ? (text, port.IsInsecureAllowed) : null;
 }

@@ -35,7 +35,7 @@ internal static class HttpApi
     {
         var budget = new MemoryBudget(settings.Limits.MaxMemory);
         builder.Services.AddRoutingCore().AddSingleton(budget).AddSingleton<EndpointSettings>(settings);
-        UserAuthentication.AddTo(builder.Services, settings.Users);
+        UserAuthentication.AddTo(builder.Services, settings.Users, settings.AdmitsAnyone);
         if (settings.Endpoint.IsSecure)
         {
             builder.Services.AddSingleton(services =>
@@ -81,9 +81,28 @@ internal static class HttpApi
             application.Services, (Role.Read, ReadPolicy), (Role.Write, WritePolicy), (Role.Operate, OperatePolicy));
         application.Use(async (context, next) =>
         {
-            await access.RequireAsync(context, settings.Users.IsOpen ? Role.None : RequiredRole.For(context));
+            if (!settings.Users.IsOpen)
+            {
+                await access.RequireAsync(context, RequiredRole.For(context));
+            }
+            else if (!settings.AdmitsAnyone)
+            {
+                RequireLocalCaller(context);
+            }
+
             await next(context);
         });
+    }
+
+    private static void RequireLocalCaller(HttpContext context)
+    {
+        if (RelayedRequest.FindSign(context) is { } sign && RequiredRole.For(context) != Role.None)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status403Forbidden,
+                $"this request {sign}, and a server without users admits only local callers; define host.http.users, or set "
+                + "host.insecure = http if the proxy restricts access");
+        }
     }
 
     private static void MapKeys(WebApplication application, StartedServer store, HttpApiSettings settings, string[] prefixes)

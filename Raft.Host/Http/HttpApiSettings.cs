@@ -24,6 +24,9 @@ internal sealed record HttpApiSettings : EndpointSettings
     /// <summary>The users and their roles.</summary>
     public UserList Users { get; init; } = new([]);
 
+    /// <summary>Whether <c>host.insecure</c> gives all roles even to a request that a proxy has forwarded.</summary>
+    public bool AdmitsAnyone { get; init; }
+
     /// <summary>The resource limits for clients.</summary>
     public HttpLimits Limits { get; init; } = HttpLimits.Default;
 
@@ -46,6 +49,7 @@ internal sealed record HttpApiSettings : EndpointSettings
             Dns.GetHostName(),
         ],
         Users = configuration.Host.Users,
+        AdmitsAnyone = configuration.Host.Users.IsOpen && configuration.Host.Insecure != InsecureMode.Off,
         Limits = configuration.Host.HttpLimits,
     };
 

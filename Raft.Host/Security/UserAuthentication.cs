@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Authentication;
 namespace Raft.Host.Security;
 
 /// <summary>Authenticates the users of <c>host.http.users</c> by their bearer tokens or client certificates.</summary>
-internal sealed class UserAuthentication(UserList users) : IAuthenticationHandler
+internal sealed class UserAuthentication(UserList users, bool admitsAnyone) : IAuthenticationHandler
 {
     public const string ReadPolicy = "read";
     public const string WritePolicy = "write";
@@ -12,13 +12,15 @@ internal sealed class UserAuthentication(UserList users) : IAuthenticationHandle
 
     private const string Scheme = "Bearer";
 
+    private static readonly User Anyone = new("anyone", Messages.Role.Operate, TokenHash: []);
+
     private HttpContext _context = null!;
 
     /// <summary>Adds the authentication scheme, and a policy for each role. Without users, everyone satisfies them.</summary>
-    public static void AddTo(IServiceCollection services, UserList users)
+    public static void AddTo(IServiceCollection services, UserList users, bool admitsAnyone)
     {
         // AddAuthentication would also create Data Protection keys in the home directory.
-        services.AddSingleton(users).AddTransient<UserAuthentication>();
+        services.AddTransient(_ => new UserAuthentication(users, admitsAnyone));
         services.AddAuthenticationCore(static options => options.AddScheme<UserAuthentication>(Scheme, displayName: null));
         var policies = services.AddAuthorizationBuilder();
         foreach (var role in new[] { ReadPolicy, WritePolicy, OperatePolicy })
@@ -35,7 +37,7 @@ internal sealed class UserAuthentication(UserList users) : IAuthenticationHandle
 
     public Task<AuthenticateResult> AuthenticateAsync()
     {
-        if (FindUser() is not { } user)
+        if ((admitsAnyone ? Anyone : FindUser()) is not { } user)
         {
             return Task.FromResult(AuthenticateResult.NoResult());
         }

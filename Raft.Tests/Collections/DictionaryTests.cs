@@ -237,7 +237,9 @@ public sealed class DictionaryTests : IDisposable
             ["""[-7, {"Amount":1.50}]""", "[ffffffff-ffff-ffff-ffff-ffffffffffff, A]"],
             (await Open<string, string>().GetAllAsync()).Value.Select(static entry => entry.ToString()));
         Assert.Equal(new NextPrice(1.5m), (await Open<int, NextPrice>().GetAsync(-7))!.Value);
-        Assert.Contains("'d/-7'", (await Assert.ThrowsAsync<InvalidDataException>(() => Open<int, int>().GetAsync(-7))).Message);
+        var unreadable = await Assert.ThrowsAsync<InvalidDataException>(() => Open<int, int>().GetAsync(-7));
+        Assert.Equal("d/-7", unreadable.Data["Key"]);
+        Assert.DoesNotContain("-7", unreadable.Message);
         await Assert.ThrowsAsync<InvalidDataException>(() => Open<int, string>().GetAllAsync());
     }
 

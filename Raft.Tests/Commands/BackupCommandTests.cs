@@ -79,9 +79,68 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Cluster_with_a_key_lets_the_command_line_write_an_unencrypted_backup_only_on_request()
+    {
+        _environment["Raft__Backup__Url"] = Directory.CreateDirectory(_directory["store"]).FullName;
+        _environment[KeyVariable] = OldKey;
+        await using var app = await StartAsync();
+        await NotesOf(app).SetAsync("note", "good");
+        _environment.Remove(KeyVariable);
+
+        await RefuseAsync("--key-file", "backup", "create", _directory["file"]);
+        await RefuseAsync("--key-file", "backup", "create", _directory["file"], "--allow-unencrypted");
+        await RefuseAsync("--key-file", "archive", "export", _directory["file"], "--latest");
+
+        Assert.Empty(Directory.GetFiles(_directory.Path));
+        Assert.Contains("not encrypted", await RunAsync("backup", "create", _directory["file"], "--unencrypted"));
+    }
+
+    [Fact]
+    public async Task Cluster_with_a_key_lets_a_client_write_an_unencrypted_backup_only_on_request()
+    {
+        _environment[KeyVariable] = OldKey;
+        await using var app = await StartAsync();
+        await NotesOf(app).SetAsync("note", "good");
+        using var stream = new MemoryStream();
+
+        var refusal = await Assert.ThrowsAsync<BackupException>(() => WriteAsync(key: string.Empty));
+
+        Assert.Contains("the cluster has an encryption key", refusal.Message);
+        Assert.Equal(0, stream.Length);
+        await WriteAsync("none");
+        await BackupClient.VerifyAsync(new MemoryStream(stream.ToArray()));
+
+        async Task WriteAsync(string key)
+        {
+            await using var client = RaftRuntime.Start(
+                static raft => raft.AddHocon("akka.loglevel = OFF").AddDictionary<string, string>("notes"),
+                Hosting.RaftConfigurationTests.Of(
+                    "ClientOnly=true", "Address=127.0.0.1:0", $"Servers={_environment["Raft__Servers"]}",
+                    $"Backup:EncryptionKey={key}"));
+            await client.Backups.WriteAsync(stream);
+        }
+    }
+
+    [Fact]
+    public async Task Bucket_without_a_key_is_refused()
+    {
+        var url = $"s3://bucket/name?endpoint=http://127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+        _environment["Raft__Backup__Url"] = url;
+        _environment["Raft__Backup__AllowUnencrypted"] = "true";
+
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(StartAsync);
+        var (code, _, error) = await HostCommands.RunAsync(_environment, "backup", "create", url);
+
+        Assert.Matches("^Raft:Backup:EncryptionKey = '': the bucket .* set this to none", refusal.Message);
+        Assert.Equal(ExitCode.Usage, code);
+        Assert.Contains("would reach the bucket unencrypted", error);
+    }
+
+    [Fact]
     public async Task Unreachable_bucket_does_not_keep_a_group_from_serving_once_it_may_start_empty()
     {
         _environment["Raft__Backup__Url"] = $"s3://bucket?endpoint=http://127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+        _environment[KeyVariable] = "none";
         await using var app = await StartAsync();
         await RunAsync("init", "--ignore-archive", "--force");
 
@@ -163,7 +222,7 @@ public sealed class BackupCommandTests : IDisposable
 
     private async Task<byte[]> DownloadAsync()
     {
-        using var http = new HttpClient();
+        using var http = new HttpClient { DefaultRequestHeaders = { { "X-Raft-Accept-Unencrypted", "true" } } };
         using var response = await http.PostAsync(new Uri($"{_environment["RAFT_URL"]}/backup"), content: null);
         return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync();
     }

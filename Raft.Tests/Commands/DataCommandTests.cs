@@ -195,7 +195,9 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await check.ReadBackupAsync("shop", static () => new Shop(), [typeof(Receipt)]);
 
         var unfit = await Assert.ThrowsAsync<StateMachineCheckException>(() => check.ReadBackupAsync("shop", () => new Unfit()));
-        Assert.Contains("cannot compute the index initial for the row '(ann, 5)' of Notes", unfit.Message, Ordinal);
+        var row = System.Text.RegularExpressions.Regex.Match(unfit.Message, "the index initial for the row (#.{8}) of Notes");
+        var found = await RunAsync("table export Notes --fingerprint", row.Groups[1].Value);
+        Assert.Contains("\"ann,5\"", Assert.Single(found.Split('\n', StringSplitOptions.RemoveEmptyEntries)), Ordinal);
         Assert.Contains("cannot fire the timer 'audit'", unfit.Message, Ordinal);
         Assert.Contains("cannot deliver the message", unfit.Message, Ordinal);
         await Assert.ThrowsAsync<StateMachineCheckException>(() => check.ReadBackupAsync("shop", () => new Renamed()));

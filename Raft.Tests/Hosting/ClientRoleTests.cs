@@ -78,6 +78,7 @@ public sealed class ClientRoleTests
     {
         var config = ConfigurationFactory.ParseString("""
             raft { server-id = n1, servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:4053" }] }
+            raft.tls.authority = authority.pem
             host.http.users { viewer { role = read, token = "0123456789abcdef" } }
             """).WithFallback(NodeConfiguration.Defaults());
         var contradiction = ConfigurationFactory.ParseString("raft.tls.roles.viewer = write").WithFallback(config);

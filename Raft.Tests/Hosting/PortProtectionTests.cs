@@ -96,7 +96,8 @@ public sealed class PortProtectionTests : IDisposable
     {
         using var system = ActorSystem.Create("raft", Exposed + "raft.server-id = n1");
 
-        var server = Assert.Throws<RaftConfigurationException>(() => system.StartRaft(static () => new RecordingStateMachine([])));
+        var server = Assert.Throws<RaftConfigurationException>(
+            () => system.StartRaft(static () => new RecordingStateMachine([])));
         var client = Assert.Throws<RaftConfigurationException>(
             () => RaftClient.Start(system, new() { Group = "g", Contacts = ["akka.tcp://raft@127.0.0.1:1"] }));
 
@@ -139,7 +140,7 @@ public sealed class PortProtectionTests : IDisposable
     {
         await RunAsync(index => [ListOf(0, 1, 2)], static runtime => runtime.GetDictionary<string, int>("d").SetAsync("a", 1));
 
-        await RunAsync(index => [listsPeers ? ListOf(0, 1, 2) : ListOf(index), Authority, .. CertificateOf(index)], async runtime =>
+        await RunAsync(SecureSettingsOf, async runtime =>
         {
             Assert.Equal(1, (await runtime.GetDictionary<string, int>("d").GetAsync("a"))!.Value);
             await Poll.UntilPassedAsync(async () =>
@@ -149,6 +150,9 @@ public sealed class PortProtectionTests : IDisposable
                 Assert.All(members.Configuration.Servers, static server => Assert.StartsWith("akka.ssl.tcp://", server.Address));
             });
         });
+
+        string[] SecureSettingsOf(int index) =>
+            [listsPeers ? ListOf(0, 1, 2) : ListOf(index), Authority, .. CertificateOf(index)];
 
         async Task RunAsync(Func<int, string[]> settings, Func<RaftRuntime, Task> use)
         {

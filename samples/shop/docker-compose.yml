@@ -15,6 +15,7 @@ x-settings: &settings
   Raft__Servers: s1@s1:4053,s2@s2:4053,s3@s3:4053
   Raft__Storage__Directory: /data
   Raft__Tls__Insecure: "true"
+  RAFT_HTTP_TOKEN: ${RAFT_HTTP_TOKEN:-}
   # The sample's data is disposable. Otherwise, remove this and run `raftctl init` once.
   Raft__AutoInit: "true"
 

@@ -58,10 +58,14 @@ internal sealed class PolicyAuthorizer
         var names = string.Join(" or ", _grants.Where(grant => grant.Role >= role).Select(static grant => $"'{grant.Name}'"));
         if (verdict == Verdict.Unauthenticated && names.Length > 0)
         {
+            var cause = RelayedRequest.FindSign(context) is { } sign
+                ? $". This request {sign}, so its address grants nothing"
+                : null;
             context.Response.Headers.WWWAuthenticate = "Bearer";
             throw new RequestRefusedException(
                 StatusCodes.Status401Unauthorized,
-                "authentication required: log in to the application, or send a token that it accepts (raftctl: RAFT_HTTP_TOKEN)");
+                "authentication required: log in to the application, or send a token that it accepts (raftctl: RAFT_HTTP_TOKEN)"
+                    + cause);
         }
 
         throw new RequestRefusedException(
@@ -98,38 +102,73 @@ internal sealed class PolicyAuthorizer
 
     private static string RoleName(Role role) => role.ToString().ToLowerInvariant();
 
-    // A proxy on this machine makes every caller local, and DNS rebinding makes any web page local. Both show in the headers.
-    private static bool IsLocalDeveloper(HttpContext context) =>
-        context.RequestServices.GetService<IHostEnvironment>()?.IsDevelopment() == true
-        && context.Connection.RemoteIpAddress is { } caller && IPAddress.IsLoopback(caller)
-        && context.Request.Host.Host is "localhost" or "127.0.0.1" or "[::1]"
-        && !context.Request.Headers.Keys.Any(static name => name.Contains("Forwarded", StringComparison.OrdinalIgnoreCase));
+    private static bool IsLoopback(IPAddress? caller) => caller is not null && IPAddress.IsLoopback(caller);
+
+    private static async Task<Verdict> EvaluatePolicyAsync(HttpContext context, AuthorizationPolicy policy, bool needsCredential)
+    {
+        var user = context.User;
+        var evaluator = context.RequestServices.GetRequiredService<IPolicyEvaluator>();
+        var login = await evaluator.AuthenticateAsync(policy, context);
+        var result = await evaluator.AuthorizeAsync(policy, login, context, resource: context);
+        var lacksCredential = needsCredential && result.Succeeded && !login.Succeeded && !await DependsOnTokenAsync();
+
+        // A policy with its own authentication schemes replaces the user. Restore it before the next policy is evaluated.
+        context.User = user;
+        return result switch
+        {
+            { Succeeded: true } when !lacksCredential => Verdict.Allowed,
+            { Forbidden: true } => Verdict.Forbidden,
+            _ => Verdict.Unauthenticated,
+        };
+
+        // A policy may check a token itself, without an authentication scheme. A header that it ignores is no credential.
+        async Task<bool> DependsOnTokenAsync()
+        {
+            var headers = context.Request.Headers;
+            var token = headers.Authorization;
+            headers.Authorization = default;
+            try
+            {
+                return !(await evaluator.AuthorizeAsync(policy, login, context, resource: context)).Succeeded;
+            }
+            finally
+            {
+                headers.Authorization = token;
+            }
+        }
+    }
 
     private async Task<Verdict> EvaluateAsync(HttpContext context, Role role)
     {
-        if (_grants.IsEmpty && IsLocalDeveloper(context))
+        var caller = context.Connection.RemoteIpAddress;
+        var isRelayed = RelayedRequest.FindSign(context) is not null;
+        if (_grants.IsEmpty && !isRelayed && IsLoopback(caller)
+            && context.RequestServices.GetService<IHostEnvironment>()?.IsDevelopment() == true)
         {
             return Verdict.Allowed;
         }
 
-        var user = context.User;
-        var verdict = Verdict.Unauthenticated;
-        foreach (var (_, _, policy) in _grants.Where(grant => grant.Role >= role))
+        // A policy that trusts loopback would otherwise make an operator of every customer who has logged in.
+        context.Connection.RemoteIpAddress = isRelayed && IsLoopback(caller) ? IPAddress.None : caller;
+        try
         {
-            var evaluator = context.RequestServices.GetRequiredService<IPolicyEvaluator>();
-            var login = await evaluator.AuthenticateAsync(policy, context);
-            var result = await evaluator.AuthorizeAsync(policy, login, context, resource: context);
-
-            // A policy with its own authentication schemes replaces the user. Restore it before the next policy is evaluated.
-            context.User = user;
-            if (result.Succeeded)
+            var verdict = Verdict.Unauthenticated;
+            foreach (var (_, _, policy) in _grants.Where(grant => grant.Role >= role))
             {
-                return Verdict.Allowed;
+                var own = await EvaluatePolicyAsync(context, policy, needsCredential: isRelayed);
+                if (own == Verdict.Allowed)
+                {
+                    return own;
+                }
+
+                verdict = own == Verdict.Forbidden ? own : verdict;
             }
 
-            verdict = result.Forbidden ? Verdict.Forbidden : verdict;
+            return verdict;
         }
-
-        return verdict;
+        finally
+        {
+            context.Connection.RemoteIpAddress = caller;
+        }
     }
 }

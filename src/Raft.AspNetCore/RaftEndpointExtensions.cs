@@ -39,8 +39,8 @@ public static class RaftEndpointExtensions
     /// group, is also mapped directly under the prefix.
     /// <para>Each policy includes the permissions of the policies before it. If no policy is given, only <c>health/live</c>
     /// and <c>health/ready</c> are accessible, except to callers on loopback in the Development environment. Cross-origin browser
-    /// requests cannot change anything, so cookie authentication
-    /// is safe.</para>
+    /// requests cannot change anything, so cookie authentication is safe. A request that was forwarded, or whose <c>Host</c> is
+    /// neither loopback nor the address at which it arrived, satisfies a policy only with a credential.</para>
     /// </remarks>
     /// <example>
     /// <code>

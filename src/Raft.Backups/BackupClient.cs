@@ -26,6 +26,9 @@ public sealed class BackupClient
 
     internal ImmutableArray<GroupBackup> Groups => _groups;
 
+    /// <summary>Whether the process has no server, so that its settings do not show whether the cluster has a key.</summary>
+    internal bool IsClientOnly { get; init; }
+
     private ObjectCodec Codec => _codec ?? ObjectCodec.Unencrypted;
 
     private ClientEnvironment Environment =>
@@ -58,13 +61,17 @@ public sealed class BackupClient
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
     /// <returns>The backup's contents.</returns>
-    /// <exception cref="BackupException">A group is unknown, or stays unavailable.</exception>
+    /// <exception cref="BackupException">
+    /// A group is unknown or stays unavailable, or the cluster has an encryption key and this client has none.
+    /// </exception>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
-    public Task<BackupManifest> WriteAsync(
+    public async Task<BackupManifest> WriteAsync(
         string path, BackupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return BackupWriter.WriteFileAsync(path, Codec, backup => WriteAsync(backup, options ?? new(), cancellationToken));
+        await RequireClustersProtectionAsync(options ?? new(), cancellationToken).ConfigureAwait(false);
+        return await BackupWriter.WriteFileAsync(path, Codec, backup => WriteAsync(backup, options ?? new(), cancellationToken))
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -76,12 +83,14 @@ public sealed class BackupClient
     /// <param name="cancellationToken">Cancels the backup.</param>
     /// <returns>The backup's contents. The stream has been flushed, and stays open.</returns>
     /// <exception cref="BackupException">
-    /// A group is unknown, or stays unavailable. Discard what was written; it cannot be restored.
+    /// A group is unknown or stays unavailable, or the cluster has an encryption key and this client has none. Discard what was
+    /// written; it cannot be restored.
     /// </exception>
     public async Task<BackupManifest> WriteAsync(
         Stream backup, BackupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(backup);
+        await RequireClustersProtectionAsync(options ?? new(), cancellationToken).ConfigureAwait(false);
         BackupManifest manifest = null!;
         await (_codec?.EncodeAsync(backup, WriteToAsync, cancellationToken) ?? WriteToAsync(backup)).ConfigureAwait(false);
         return manifest;
@@ -243,6 +252,33 @@ public sealed class BackupClient
         manifest = manifest with { CompletedAt = Environment.Time.GetUtcNow() };
         await backup.WriteAsync(RecordKind.Manifest, BackupFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
         return manifest;
+    }
+
+    private async Task RequireClustersProtectionAsync(BackupOptions options, CancellationToken cancellationToken)
+    {
+        if (!IsClientOnly || Codec.IsChosen)
+        {
+            return;
+        }
+
+        var group = Select(options)[0];
+        RaftStatus status;
+        try
+        {
+            status = await group.Client.RequestAsync<RaftStatus>(new GetStatus(), options.RetryTimeout, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (RaftRequestException failure)
+        {
+            throw new BackupException($"failed to back up group '{group.Name}': {failure.Message}", RaftOutcome.NotDone, failure);
+        }
+
+        if (status.HasBackupKey)
+        {
+            throw new BackupException(
+                "the cluster has an encryption key, but this process would write the backup unencrypted; give it the key in "
+                + "raft.backup.encryption-key, or set that to none");
+        }
     }
 
     private static ImmutableArray<T> Select<T>(

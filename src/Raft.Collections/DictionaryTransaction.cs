@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Logging;
 using Raft.Collections.Client;
 using Raft.Collections.StateMachine;
 
@@ -84,6 +85,6 @@ public sealed class DictionaryTransaction<TKey, TValue>
         return _commands.TryAdd(key, command)
             ? this
             : throw new ArgumentException(
-                $"The transaction already contains the key '{key}'; each key may appear only once.", nameof(key));
+                "The transaction already contains that key; each key may appear only once.", nameof(key)).WithKey(key);
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using Raft.Actors.Common.Logging;
 using Raft.Collections.Client;
 using Raft.Collections.StateMachine;
 
@@ -252,7 +253,8 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         var (stored, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, cancellationToken).ConfigureAwait(false);
         if (stored.Exists && (version ?? stored.Version) == stored.Version && _format.FindLostProperty(stored.Bytes) is { } lost)
         {
-            throw new RaftRequestException(new InvalidRequest($"the key '{key}' was not written: {lost.DescribeUnknown()}"));
+            throw new RaftRequestException(new InvalidRequest($"the key was not written: {lost.DescribeUnknown()}"))
+                .WithKey(key);
         }
     }
 }

@@ -84,10 +84,13 @@ internal sealed class ArchiveCommands(ServerOptions options)
     }
 
     private CliCommand Export() => options.Backups.WithBackup(
-        WithTarget(new CliCommand("export", "Write the state of a moment as an ordinary backup, and change nothing")),
+        WithTarget(new CliCommand("export", "Write the state of a moment as an ordinary backup, and change nothing")
+        {
+            options.Backups.Unencrypted,
+        }),
         async (parsed, file) =>
         {
-            var codec = options.Backups.CodecOf(parsed);
+            var codec = options.Backups.CodecToWrite(parsed, file);
             var path = $"/archive/export{TargetOf(parsed)}";
             var manifest = await BackupCommands.DownloadAsync(options, parsed, path, file, codec);
             var heading = $"{file}: written; {(codec.Encrypts ? "encrypted" : "not encrypted")}";
@@ -101,7 +104,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         {
             var path = $"/archive/export{TargetOf(parsed, requiresTarget: false)}";
             var manifest = await BackupCommands.DownloadAsync(
-                options, parsed, path, static write => write(new BackupWriter(Stream.Null)));
+                options, parsed, path, isProtected: true, static write => write(new BackupWriter(Stream.Null)));
             return await BackupCommands.PrintAsync(options, parsed, manifest, "the archive can restore this");
         });
     }

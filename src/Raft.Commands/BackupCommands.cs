@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Raft.Actors.Storage.Snapshots;
+using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
 using Raft.Backups.Stores;
 
@@ -44,11 +45,14 @@ internal static class BackupCommands
             var manifest = await BackupFiles.ReadAsync(file, (stored, length) => VerifyAsync(stored, length, codec, parsed));
             return await PrintAsync(options, parsed, manifest, $"{file}: valid");
         });
-        var create = new CliCommand("create", "Write everything that the cluster holds to one backup") { groups, stale };
+        var create = new CliCommand("create", "Write everything that the cluster holds to one backup")
+        {
+            groups, stale, files.Unencrypted,
+        };
         files.WithBackup(create, async (parsed, file) =>
         {
             var query = Query(parsed.All(groups), ("stale", parsed.GetValue(stale) ? "true" : null));
-            var codec = files.CodecOf(parsed);
+            var codec = files.CodecToWrite(parsed, file);
             var manifest = await DownloadAsync(options, parsed, $"/backup{query}", file, codec);
             var isConfirmed = manifest.Groups.All(static group => group.Unconfirmed is null);
             var heading = $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}";
@@ -57,6 +61,7 @@ internal static class BackupCommands
         var restore = new CliCommand("restore", "Replace the cluster's state with a backup's") { groups, from, yes };
         files.WithBackup(restore, async (parsed, file) =>
         {
+            options.RequireEncryptionOfData(parsed);
             var restoring = new RestoreOptions
             {
                 Groups = TargetsOf(options.UrlsOf(parsed), parsed.All(groups)),
@@ -249,21 +254,24 @@ internal static class BackupCommands
     /// <param name="codec">Encodes the backup.</param>
     public static Task<BackupManifest> DownloadAsync(
         ServerOptions options, ParseResult parsed, string request, string location, ObjectCodec codec) =>
-        DownloadAsync(options, parsed, request, write => BackupFiles.WriteAsync(location, codec, write));
+        DownloadAsync(options, parsed, request, codec.IsChosen, write => BackupFiles.WriteAsync(location, codec, write));
 
     /// <summary>Downloads a backup, and starts again if the connection breaks, as it does when that server fails.</summary>
     /// <param name="options">The options that name the servers.</param>
     /// <param name="parsed">The command line.</param>
     /// <param name="request">The path and the query of a POST request that returns a backup.</param>
+    /// <param name="isProtected">Whether the backup is encrypted or discarded, or the operator wants it unencrypted.</param>
     /// <param name="store">Opens the destination of one attempt, and passes it to the function that writes the backup.</param>
     public static async Task<BackupManifest> DownloadAsync(
-        ServerOptions options, ParseResult parsed, string request,
+        ServerOptions options, ParseResult parsed, string request, bool isProtected,
         Func<Func<BackupWriter, Task<BackupManifest>>, Task<BackupManifest>> store)
     {
+        options.RequireEncryptionOfData(parsed);
         var urls = options.UrlsOf(parsed);
         for (var attempt = 1; ; attempt++, urls = [.. urls.Skip(1), urls[0]])
         {
             using var servers = new FailoverHttpClient(urls, IdleTimeout);
+            servers.SetHeader(BackupEndpoints.AcceptUnencrypted, isProtected ? "true" : null);
             try
             {
                 return await ProgressBar.RunAsync(parsed, "connecting", report =>

@@ -24,6 +24,12 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
     private readonly Option<bool> _allowsUnencrypted =
         new("--allow-unencrypted") { Description = "Read a backup that is not encrypted although a key is set" };
 
+    /// <summary>The option of the commands that write a backup.</summary>
+    public Option<bool> Unencrypted { get; } = new("--unencrypted")
+    {
+        Description = "Write the backup without a key, even if the cluster has one or the backup goes to a bucket",
+    };
+
     /// <summary>Adds the options for keys to a command.</summary>
     public CliCommand AddTo(CliCommand command)
     {
@@ -44,6 +50,24 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
             : EncryptionKeys.Read((KeyVariable, Variable(KeyVariable)), (KeyFileVariable, Variable(KeyFileVariable)));
         var isAllowed = Variable(UnencryptedVariable)?.ToUpperInvariant() is "TRUE" or "ON";
         return new ObjectCodec(keys, isAllowed || parsed.GetValue(_allowsUnencrypted));
+    }
+
+    /// <summary>Returns the codec of a new backup at a location.</summary>
+    /// <exception cref="UsageException">It would reach a bucket unencrypted by accident, or the options conflict.</exception>
+    public ObjectCodec CodecToWrite(ParseResult parsed, string location)
+    {
+        if (parsed.GetValue(Unencrypted))
+        {
+            return parsed.GetValue(_keyFile) is null
+                ? new ObjectCodec(EncryptionKeys.Declined)
+                : throw new UsageException($"{Unencrypted.Name} would ignore {_keyFile.Name}; use one of them");
+        }
+
+        var codec = CodecOf(parsed);
+        return codec.IsChosen || Locate(location).IsLocal
+            ? codec
+            : throw new UsageException(
+                $"the backup would reach the bucket unencrypted; pass {_keyFile.Name}, or {Unencrypted.Name} if you mean that");
     }
 
     /// <summary>Opens a backup as it is stored, to read it once.</summary>

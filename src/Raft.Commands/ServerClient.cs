@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Cryptography;
@@ -43,7 +44,8 @@ internal static class ServerClient
                 [X509CertificateLoader.LoadPkcs12FromFile(file, Variable(PasswordVariable))]);
         }
 
-        var client = new HttpClient(new RaftResponseGuard(new SocketsHttpHandler { SslOptions = tls })) { Timeout = timeout };
+        var handler = new SocketsHttpHandler { SslOptions = tls, Proxy = new ExceptLoopback(HttpClient.DefaultProxy) };
+        var client = new HttpClient(new RaftResponseGuard(handler)) { Timeout = timeout };
         if (Variable(TokenVariable) is { } token)
         {
             client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
@@ -74,6 +76,20 @@ internal static class ServerClient
             && sender is SslStream { TargetHostName: "localhost" or "127.0.0.1" or "::1" }
             && certificate is X509Certificate2 presented
             && !CertificateIdentity.Of(presented, listed: []).Servers.IsEmpty);
+
+    /// <summary>Keeps requests for loopback on this machine. .NET would send them, and their token, to HTTP_PROXY.</summary>
+    private sealed class ExceptLoopback(IWebProxy proxy) : IWebProxy
+    {
+        public ICredentials? Credentials
+        {
+            get => proxy.Credentials;
+            set => proxy.Credentials = value;
+        }
+
+        public Uri? GetProxy(Uri destination) => proxy.GetProxy(destination);
+
+        public bool IsBypassed(Uri host) => host.IsLoopback || proxy.IsBypassed(host);
+    }
 
     /// <summary>
     /// Rejects responses that come from the surrounding application rather than from the Raft endpoints. A login page or

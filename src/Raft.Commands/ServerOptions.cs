@@ -8,6 +8,7 @@ namespace Raft.Commands;
 internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environment)
 {
     private const string Variable = "RAFT_URL";
+    private const string AllowsHttpVariable = "RAFT_ALLOW_HTTP";
     private const string DefaultUrl = "http://127.0.0.1:8080";
 
     // The command waits slightly longer than the server, so that it receives the server's own timeout error with its reason.
@@ -18,9 +19,14 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
     public Option<string[]> Urls { get; } = new("--url", "-u")
     {
-        Description = "The URL of a server, or of one of its groups: http://10.0.0.1:8080/groups/locks. Give several to fail "
+        Description = "The URL of a server, or of one of its groups: https://10.0.0.1:8080/groups/locks. Give several to fail "
             + $"over if a server is down. Default: {Variable} (separated by spaces), or {DefaultUrl}",
         Arity = ArgumentArity.OneOrMore,
+    };
+
+    public Option<bool> AllowsHttp { get; } = new("--allow-http")
+    {
+        Description = $"Send a token or a backup over plain HTTP beyond loopback. Default: {AllowsHttpVariable}=true",
     };
 
     public Option<bool> AsJson { get; } = new("--json") { Description = "Print machine-readable JSON" };
@@ -33,6 +39,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     public void AddTo(CliCommand command)
     {
         command.Add(Urls);
+        command.Add(AllowsHttp);
         command.Add(AsJson);
         if (command is not (RootCommand or { Name: "backup" or "archive" or "replica" })
             && command.Options.All(option => option.Name != Group.Name))
@@ -47,20 +54,30 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     }
 
     /// <summary>Returns the base URLs for requests, each of a server or of one of its groups.</summary>
-    /// <exception cref="UsageException">A value is not a valid URL.</exception>
+    /// <exception cref="UsageException">A value is not a valid URL, or would expose the token.</exception>
     public ImmutableArray<Uri> UrlsOf(ParseResult parsed)
     {
         var (source, texts) = parsed.All(Urls) is [_, ..] optionValues
             ? (Urls.Name, optionValues)
             : (Variable, environment.GetValueOrDefault(Variable, DefaultUrl).Split(' ', StringSplitOptions.RemoveEmptyEntries));
-        return
+        ImmutableArray<Uri> urls =
         [
             .. texts.DefaultIfEmpty(DefaultUrl).Select(text =>
                 Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
                     ? WithGroup(url, parsed.GetValue(Group))
                     : throw new UsageException($"{source} '{text}' is not a URL such as {DefaultUrl}")),
         ];
+        if (environment.GetValueOrDefault(ServerClient.TokenVariable) is { Length: > 0 })
+        {
+            RequireEncryption(parsed, urls, $"the token in {ServerClient.TokenVariable}");
+        }
+
+        return urls;
     }
+
+    /// <summary>Refuses URLs over which a backup, or another copy of all data, would cross the network unencrypted.</summary>
+    /// <exception cref="UsageException">There is such a URL, and the operator has not allowed it.</exception>
+    public void RequireEncryptionOfData(ParseResult parsed) => RequireEncryption(parsed, UrlsOf(parsed), "the data");
 
     public FailoverHttpClient ServersOf(ParseResult parsed) => new(UrlsOf(parsed));
 
@@ -114,6 +131,18 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     {
         using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
         return await servers.SendAndPrintAsync(parsed, request.Method, request.Path, cancellationToken: cancellationToken);
+    }
+
+    private void RequireEncryption(ParseResult parsed, ImmutableArray<Uri> urls, string secret)
+    {
+        var isAllowed = parsed.GetValue(AllowsHttp)
+            || environment.GetValueOrDefault(AllowsHttpVariable)?.ToUpperInvariant() is "TRUE" or "ON" or "1";
+        if (!isAllowed && urls.FirstOrDefault(static url => url is { Scheme: "http", IsLoopback: false }) is { } exposed)
+        {
+            throw new UsageException(
+                $"http://{exposed.Authority} would carry {secret} in clear text; use https://, or run this on the server's own "
+                + $"machine with 127.0.0.1. If you trust the network, pass {AllowsHttp.Name}, or set {AllowsHttpVariable}=true");
+        }
     }
 
     private static Uri WithGroup(Uri url, string? group) =>

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
+using Raft.Tables.Keys;
 using Raft.Tables.Rows;
 
 namespace Raft.Commands;
@@ -19,12 +20,15 @@ internal sealed class TableCommands(ServerOptions options)
     private readonly Option<string> _backup =
         CommandHelpers.NonEmpty<string>("--backup", "Read the backup at this path or URL, without a server");
 
+    private readonly Option<string?> _fingerprint =
+        CommandHelpers.NonEmpty<string?>("--fingerprint", "Only the row that an error or the status calls so, as in #1a2b3c4d");
+
     public CliCommand Create()
     {
         var list = new CliCommand("list", "Show each table's rows and bytes");
         var rows = new CliCommand("rows", "Show a page of rows, or look one up");
         var history = new CliCommand("history", "Show a row's changes that are still in the log, the newest first");
-        var export = options.Backups.AddTo(new("export", "Print all rows as JSON lines") { _exported, _backup });
+        var export = options.Backups.AddTo(new("export", "Print all rows as JSON lines") { _exported, _backup, _fingerprint });
         foreach (var command in new[] { rows, history })
         {
             command.Add(_table);
@@ -47,8 +51,13 @@ internal sealed class TableCommands(ServerOptions options)
     private static Argument<string?> Optional(string name, string description) =>
         new(name) { Description = description, Arity = ArgumentArity.ZeroOrOne };
 
-    private static Task PrintAsync(ParseResult parsed, string group, RowView row)
+    private Task PrintAsync(ParseResult parsed, string group, RowView row)
     {
+        if (parsed.GetValue(_fingerprint) is { } wanted && KeyText.FingerprintOf(row.Key) != $"#{wanted.TrimStart('#')}")
+        {
+            return Task.CompletedTask;
+        }
+
         var line = new { Group = group, row.Table, row.Key, row.Version, row.Value };
         return PrintJsonAsync(parsed.Output(), JsonSerializer.Serialize(line, DataFormat.Options));
     }
@@ -123,6 +132,7 @@ internal sealed class TableCommands(ServerOptions options)
 
     private async Task<int> ExportAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
+        options.RequireEncryptionOfData(parsed);
         var only = parsed.GetValue(_exported);
         var tables = ItemsOf(await GetTablesAsync(parsed, cancellationToken), "groups")
             .SelectMany(static group => ItemsOf(group, "tables").Select(table => ($"{group["name"]}", Name: $"{table["name"]}")))

@@ -59,6 +59,7 @@ internal sealed class TableWriteCommands(ServerOptions options)
         };
         import.SetAction((parsed, token) =>
         {
+            options.RequireEncryptionOfData(parsed);
             var path = parsed.GetRequiredValue(file);
             var properties = parsed.GetValue(property) ?? [];
             var rows = (parsed.GetValue(replacing), parsed.GetValue(overwrite)) switch

@@ -19,6 +19,7 @@ internal sealed class ProcessArchive
         {
             var definition = _settings.Builder.FindGroup(backup.Name)!;
             var server = runtime.Servers.Find(started => started.Settings.Group == backup.Name);
+            server?.Metrics?.HasBackupKey = _settings.BackupCodec.Encrypts;
             if (WhyNotArchived(_settings, definition) is { } reason)
             {
                 var status = new ArchiveStatus { NotArchived = reason };

@@ -61,7 +61,10 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         }
 
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
-        BackupClient = new BackupClient(Builder.Groups.Select(BackupOf), settings.BackupCodec);
+        BackupClient = new BackupClient(Builder.Groups.Select(BackupOf), settings.BackupCodec)
+        {
+            IsClientOnly = settings.IsClientOnly,
+        };
         _archive = new ProcessArchive(this);
         var health = ProcessHealth.Of(system);
         health.Limits = new HealthLimits(Builder.HealthOptions.MinFreeBytes, Builder.HealthOptions.MaxSnapshotAge);

@@ -316,6 +316,10 @@ internal sealed class RuntimeSettings
 
         BackupUrl = Backups.BackupSettings.ReadUrl(Config);
         BackupCodec = Backups.BackupSettings.ReadCodec(Config);
+        RaftSettings.Check(
+            BackupUrl is not { IsLocal: false } || BackupCodec.IsChosen, "raft.backup.encryption-key", string.Empty,
+            "the bucket in raft.backup.url would get all data unencrypted; set a key from 'openssl rand -hex 32', here or in "
+            + "raft.backup.encryption-key-file, or set this to none");
         if (BackupUrl is not null)
         {
             Archive = new(backup.ArchiveInterval, backup.Interval, backup.Keep) { FlushTimeout = backup.ArchiveFlushTimeout };

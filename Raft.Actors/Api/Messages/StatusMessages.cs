@@ -246,6 +246,9 @@ public sealed record RaftStatus : IRaftReply
 
     /// <summary>What an operator should know before a new group serves; null unless it waits.</summary>
     [Key(46)] internal NewGroupStatus? NewGroup { get; init; }
+
+    /// <summary>Whether the server's process encrypts backups, so that a client must not write one without a key.</summary>
+    [Key(47)] internal bool HasBackupKey { get; init; }
 }
 
 /// <summary>

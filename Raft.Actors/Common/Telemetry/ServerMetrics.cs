@@ -76,6 +76,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Returns the current status of the group's log archive, on any thread; null if the process has none.</summary>
     public Func<ArchiveStatus>? DescribeArchive { get; set; }
 
+    /// <inheritdoc cref="RaftStatus.HasBackupKey"/>
+    public bool HasBackupKey { get; set; }
+
     /// <summary>How long the oldest undelivered message has waited.</summary>
     public TimeSpan? OutboxAge => Effects?.AgeAt(Now);
 

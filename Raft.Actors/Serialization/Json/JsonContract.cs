@@ -222,7 +222,14 @@ internal sealed class JsonContract
             json = Write(node, typeof(JsonNode));
         }
 
-        return JsonSerializer.Deserialize(json, GetTypeInfo(type)) ?? throw new JsonException("the value is null");
+        try
+        {
+            return JsonSerializer.Deserialize(json, GetTypeInfo(type)) ?? throw new JsonException("the value is null");
+        }
+        catch (JsonException failure) when (JsonPaths.WithoutKeys(failure, type) is var cut && cut != failure)
+        {
+            throw cut;
+        }
     }
 
     // Other Microsoft packages have the same keys, and anyone can choose the name.
@@ -305,7 +312,8 @@ internal sealed class JsonContract
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             // The serializer's own advice for a cycle names an option that applications cannot set here.
-            var (path, depth) = LocateFailure(value, info);
+            var (whole, depth) = LocateFailure(value, info);
+            var path = JsonPaths.WithoutKeys(whole, info.Type);
             var reason = depth >= MaxDepth
                 ? $"it has a cycle or more than 64 levels at {path}; keep a key instead of a reference, or add [NotStored]"
                 : $"{ReasonOf(cause)} (at {path})";

@@ -71,7 +71,7 @@ internal sealed class EnumerationConverter<T>(JsonSerializerOptions options) : J
     public override T ReadAsPropertyName(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         Enum.TryParse<T>(reader.GetString(), out var value)
             ? value
-            : throw new JsonException($"'{reader.GetString()}' is not a member of {typeToConvert}");
+            : throw new JsonException($"a string is not a member of {typeToConvert}");
 
     public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
         writer.WritePropertyName(value.ToString("D"));
@@ -89,9 +89,10 @@ internal sealed class NestedConverter<T>(JsonSerializerOptions contract) : JsonC
         {
             return JsonSerializer.Deserialize(ref reader, Info)!;
         }
-        catch (JsonException cause)
+        catch (JsonException failure)
         {
             // The path of a nested call starts at the nested value. Without a path, the outer call adds its own.
+            var cause = JsonPaths.WithoutKeys(failure, typeof(T));
             var member = cause.Path is { Length: > 2 } path ? $"{path[1..].TrimStart('.')}: " : null;
             throw new JsonException(member + JsonContract.ReasonOf(cause), cause);
         }

@@ -29,7 +29,8 @@ internal sealed class PortProtection(Config system, string section = TlsSettings
 
     private bool HasTls => Transport.GetBoolean("enable-ssl", false);
 
-    private bool IsMutual => setup?.RequireMutualAuthentication ?? Transport.GetBoolean("ssl.require-mutual-authentication", true);
+    private bool IsMutual =>
+        setup?.RequireMutualAuthentication ?? Transport.GetBoolean("ssl.require-mutual-authentication", true);
 
     private bool HasValidator => setup?.CustomValidator is not null;
 
@@ -94,7 +95,8 @@ internal sealed class PortProtection(Config system, string section = TlsSettings
 
         if (!identity.AuthorityFiles.IsEmpty && !HasTls)
         {
-            throw new RaftConfigurationException($"raft.tls.authority is set, but has no effect without {section}.enable-ssl = on");
+            throw new RaftConfigurationException(
+                $"raft.tls.authority is set, but has no effect without {section}.enable-ssl = on");
         }
 
         if (identity.AuthorityFiles.IsEmpty && IsRaftTransport && HasTls && !HasValidator && !AcceptsAnyCertificate)

@@ -53,6 +53,17 @@ public sealed class HttpOriginTests
         await AssertForbiddenAsync(fixture, "GET", target, "Host", "evil.example");
     }
 
+    [Theory]
+    [InlineData("/kv/a")]
+    [InlineData("/status")]
+    public async Task Server_without_users_refuses_a_request_through_a_proxy(string target)
+    {
+        await using var fixture = await StartAsync();
+
+        await AssertForbiddenAsync(fixture, "GET", target, "X-Forwarded-For", "X-Forwarded-For");
+        await AssertForbiddenAsync(fixture, "GET", target, "Host", "203.0.113.1");
+    }
+
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Health_probe_is_allowed_for_any_host_name()
@@ -70,7 +81,8 @@ public sealed class HttpOriginTests
     public async Task Same_origin_mutating_request_for_an_allowed_host_is_accepted()
     {
         await using var fixture = await HttpApiFixture.StartAsync(
-            static _ => new SessionClosed(7), static settings => settings with { AllowedHosts = ["raft.example.com"] });
+            static _ => new SessionClosed(7),
+            static settings => settings with { AllowedHosts = ["raft.example.com"], AdmitsAnyone = true });
         using var request = new HttpRequestMessage(HttpMethod.Delete, "/sessions/7");
         request.Headers.Host = "raft.example.com";
         request.Headers.Add("Origin", "https://raft.example.com");

@@ -25,7 +25,7 @@ public sealed class KeyConverterTests
 
     [Fact]
     public void Key_that_its_converter_changes_is_refused() => Assert.Contains(
-        "'1.2.3' is read back as '1.2'",
+        "a key is read back as another",
         Assert.Throws<ArgumentException>(static () => new Table<Version, int> { [new(1, 2, 3)] = 1 }).Message);
 
     [Fact]

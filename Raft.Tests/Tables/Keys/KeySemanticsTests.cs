@@ -84,7 +84,7 @@ public sealed class KeySemanticsTests
         try
         {
             Assert.True(group.Get(static (Formatted prices) => prices.ByText.Contains($"{1.5m}")));
-            Assert.Contains("both have", group.Fail(static (Formatted prices) => prices.Data[2] = 1.5m).Reason);
+            Assert.Contains("the same value", group.Fail(static (Formatted prices) => prices.Data[2] = 1.5m).Reason);
             Assert.Equal("1,5", $"{1.5m}");
         }
         finally

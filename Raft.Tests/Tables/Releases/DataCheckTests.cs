@@ -20,7 +20,8 @@ public sealed class DataCheckTests
         var first = FollowersOf(group)[0];
 
         Deploy(group, static () => new SplitRegistry(), first);
-        Assert.Contains("cannot read the row '50' of State: a name must have two parts", FindReadinessProblem(group, first));
+        Assert.Contains(
+            $"cannot read the row {Fingerprint.Of(50)} of State: a name must have two parts", FindReadinessProblem(group, first));
 
         group.Do(static (Registry old) => old.Register(50));
         group.Advance(seconds: 1);
@@ -41,7 +42,7 @@ public sealed class DataCheckTests
         Assert.EndsWith("(one of 2 findings)", group.Status.ReleaseConflict);
         Assert.Equal(7, group.Get(static (SplitRegistry next) => next.ByEmail["7@shop.test"].Keys.Single()));
         var incomplete = group.Fail(static (SplitRegistry next) => Record.Exception(() => next.ByLast.Contains("Lee")));
-        Assert.Contains("by-last lacks a row, because this release cannot read the row '50'", incomplete.Reason);
+        Assert.Contains($"by-last lacks a row, because this release cannot read the row {Fingerprint.Of(50)}", incomplete.Reason);
         Assert.Contains("by-last lacks a row", group.Fail(static (SplitRegistry next) => next.Register(500)).Reason);
 
         group.Do(static (SplitRegistry next) => next.Register(50));
@@ -90,7 +91,7 @@ public sealed class DataCheckTests
         group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
         group.Advance(seconds: 5);
         AssertAllReady(group);
-        Assert.All(FollowersOf(group), server => Assert.Contains("'50'", StatusOf(group, server).ReleaseConflict));
+        Assert.All(FollowersOf(group), server => Assert.Contains(Fingerprint.Of(50), StatusOf(group, server).ReleaseConflict));
 
         Deploy(group, static () => new SplitRegistry(), last);
         AssertAllReady(group);
@@ -123,7 +124,7 @@ public sealed class DataCheckTests
         Deploy(group, static () => new Registry(), first);
 
         Assert.Null(FindReadinessProblem(group, first));
-        Assert.Contains("'7' and '500' of State both have", StatusOf(group, first).ReleaseConflict);
+        Assert.Contains($"{Fingerprint.Of(7)} and {Fingerprint.Of(500)} of State", StatusOf(group, first).ReleaseConflict);
     }
 
     [Fact]
@@ -251,7 +252,9 @@ public sealed class DataCheckTests
 
         group.Do(static (Registry old) => old.Data.Remove(2));
         group.Advance(seconds: 1);
-        Assert.Contains("'1' and '3' of State both have 'Bob' in the unique index by-name", FindReadinessProblem(group, first));
+        Assert.Contains(
+            $"{Fingerprint.Of(1)} and {Fingerprint.Of(3)} of State have the same value in the unique index by-name",
+            FindReadinessProblem(group, first));
 
         group.Do(static (Registry old) => old.Register(3));
         group.Advance(seconds: 1);
@@ -315,7 +318,7 @@ public sealed class DataCheckTests
         group.Ask(new TransferLeadership(first.Id));
         var duplicate = group.Fail(static (IndexedRegistry next) => next.Register(-1, "Bob"));
 
-        Assert.Contains("'-1' and '2999'", duplicate.Reason);
+        Assert.Contains("would have the same value in the unique index", duplicate.Reason);
         Assert.Equal(new(DataActivity.IndexBuild, "State", 0, 3000), Assert.Single(group.Status.DataProgress) with { Rows = 0 });
     }
 
@@ -344,7 +347,8 @@ public sealed class DataCheckTests
         group.Configure = static environment => environment with { RunHandlers = HandlerThread.TryRun };
 
         Deploy(group, () => new IndexedRegistry(person => release.Task.Wait(person.Name == "Ann 7" ? Timeout.Infinite : 0)));
-        Assert.Contains("cannot check the row '7' of State, because its code did not return", group.Status.ReleaseConflict);
+        Assert.Contains(
+            $"cannot check the row {Fingerprint.Of(7)} of State, because its code did not return", group.Status.ReleaseConflict);
 
         group.Do(static (IndexedRegistry next) => next.Data.Remove(7));
         release.SetResult();
@@ -467,7 +471,7 @@ public sealed class DataCheckTests
         group.Do(static (SplitRegistry next) => next.Data.Before(99).Keys.ToList().ForEach(key => next.Data.Remove(key)));
         group.Advance(seconds: 1);
 
-        Assert.Contains("'99' of State: a name must have two parts", group.Status.ReleaseConflict);
+        Assert.Contains($"{Fingerprint.Of(99)} of State: a name must have two parts", group.Status.ReleaseConflict);
     }
 
     private static ScriptedGroup Start(int servers, int rows = 100)

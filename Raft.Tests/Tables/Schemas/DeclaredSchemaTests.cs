@@ -103,7 +103,7 @@ public sealed class DeclaredSchemaTests
         Assert.Null(Deploy<int, Optional>(group));
         group.Do(static (Scripted<Table<int, Optional>> release) => release.Data[2] = new(null));
 
-        Assert.Contains("the row '2'", Deploy<int, Required>(group));
+        Assert.Contains($"the row {Fingerprint.Of(2)}", Deploy<int, Required>(group));
 
         Assert.Equal("a", Read<Required>(group).Item);
         Assert.IsNotType<ReadResult>(group.TryRead(static (Scripted<Table<int, Required>> release) => _ = release.Data[2]));
@@ -139,7 +139,7 @@ public sealed class DeclaredSchemaTests
         Assert.Null(Change<Row<int>, Row<decimal>>(new(5)));
         Assert.Null(Change<HashSet<int>, ImmutableHashSet<int>>([1]));
         Assert.Null(Change<Dictionary<int, int>, ImmutableDictionary<int, int>>(new() { [1] = 1 }));
-        Assert.Contains("the row '1'", Change<Row<decimal>, Row<int>>(new(1.5m)));
+        Assert.Contains($"the row {Fingerprint.Of(1)}", Change<Row<decimal>, Row<int>>(new(1.5m)));
     }
 
     [Fact]

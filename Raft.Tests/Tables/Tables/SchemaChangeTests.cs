@@ -85,7 +85,7 @@ public sealed class SchemaChangeTests
 
         var duplicate = group.Fail(static (Rescaled release) => release.Prices.Add(-1, new(199_900)));
 
-        Assert.Contains("'-1' and '1999'", duplicate.Reason);
+        Assert.Contains("would have the same value in the unique index", duplicate.Reason);
     }
 
     [Fact]
@@ -257,7 +257,7 @@ public sealed class SchemaChangeTests
         });
 
         Assert.InRange(group.RowsOf(RowKind.Index).Count, 0, 2000);
-        Assert.Contains("'-1' and '2998'", failure.Reason);
+        Assert.Contains("would have the same value in the unique index", failure.Reason);
     }
 
     [Fact]
@@ -269,8 +269,8 @@ public sealed class SchemaChangeTests
         group.Deploy(static () => new Indexed());
         group.Advance(seconds: 5);
 
-        Assert.Contains(group.Log, static entry => $"{entry.Message}".Contains("both have '0' in the unique index by-amount"));
-        Assert.Contains("both have", group.Fail(static (Indexed indexed) => indexed.ByAmount.TryGetValue(0, out _)).Reason);
+        Assert.Contains(group.Log, static entry => $"{entry.Message}".Contains("same value in the unique index by-amount"));
+        Assert.Contains("several rows", group.Fail(static (Indexed indexed) => indexed.ByAmount.TryGetValue(0, out _)).Reason);
     }
 
     [Fact]
@@ -335,7 +335,7 @@ public sealed class SchemaChangeTests
         group.Deploy(static () => new Migrated());
         group.Advance(seconds: 5);
 
-        Assert.Contains("cannot read the row '1' of Prices", group.Status.ReleaseConflict);
+        Assert.Contains($"cannot read the row {Fingerprint.Of(1)} of Prices", group.Status.ReleaseConflict);
         Assert.Equal(200, group.Get(static (Migrated release) => release.Prices[2].Value));
 
         group.Do(static (Migrated release) => release.Prices.Remove(1));

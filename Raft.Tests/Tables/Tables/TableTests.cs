@@ -94,7 +94,7 @@ public sealed class TableTests
         _group.Do(static (Depot depot) => SetLabels(depot, "b", "a"));
 
         Assert.Equal("System.Data.ConstraintException", failure.ExceptionType);
-        Assert.Contains("'0' and '2' of Parcels both have 'a' in the unique index by-label", failure.Reason);
+        Assert.Contains("two rows of Parcels would have the same value in the unique index by-label", failure.Reason);
         Assert.Equal([1, 0], KeysOf(static depot => depot.ByLabel.Keys));
 
         static void SetLabels(Depot depot, string first, string second)

@@ -14,8 +14,9 @@ public sealed class TransactionTests
 
     private static readonly Dictionary<string, Action<Depot>> Mistakes = new()
     {
-        ["Parcels has no row with the key '9'"] = static depot => depot.Parcels[9].Weight++,
-        ["the row '1' of Parcels cannot be stored"] = static depot => depot.Parcels[1].Unstorable = new(0, DateTimeKind.Local),
+        ["Parcels has no row with that key"] = static depot => depot.Parcels[9].Weight++,
+        [$"the row {Fingerprint.Of(1)} of Parcels cannot be stored"] =
+            static depot => depot.Parcels[1].Unstorable = new(0, DateTimeKind.Local),
         ["raft.transactions.max-bytes"] = static depot => depot.Data.Notes["long"] = new string('x', 1 << 20),
         ["a key has"] = static depot => depot.Data.Notes[new string('x', 10_000)] = "",
         ["only claimed"] = static _ => throw new StateDamagedException("only claimed"),

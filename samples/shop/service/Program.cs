@@ -1,4 +1,3 @@
-using System.Net;
 using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
@@ -52,9 +51,8 @@ builder.Services.AddAkka("shop", akka => akka
         registry.Register<Display>(display);
     }));
 
-// An operator runs raftctl on the process's own machine. Use your application's policy instead.
-builder.Services.AddAuthorizationBuilder().AddPolicy("operators", policy => policy.RequireAssertion(request =>
-    request.Resource is HttpContext { Connection.RemoteIpAddress: { } address } && IPAddress.IsLoopback(address)));
+// Operators have this token. raftctl reads it from the same environment variable.
+builder.Services.AddAuthorizationBuilder().AddRaftTokenPolicy("operators", builder.Configuration["RAFT_HTTP_TOKEN"]);
 
 var app = builder.Build();
 app.MapRaft(operate: "operators");

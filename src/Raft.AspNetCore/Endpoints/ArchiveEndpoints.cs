@@ -111,6 +111,7 @@ internal static class ArchiveEndpoints
     private static Task ExportAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
         target.AllowOnly("groups", "time", "index", "timeline");
+        BackupEndpoints.RequireProtection(context, archive);
         context.Response.ContentType = "application/octet-stream";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
 

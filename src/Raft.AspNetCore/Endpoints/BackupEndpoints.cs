@@ -13,6 +13,9 @@ namespace Raft.AspNetCore.Endpoints;
 /// </summary>
 internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archive, EndpointSettings settings)
 {
+    /// <summary>The header by which a caller takes responsibility for encrypting a backup. Earlier releases ignore it.</summary>
+    public const string AcceptUnencrypted = "X-Raft-Accept-Unencrypted";
+
     public ArchiveClient Archive => archive ?? throw Refused("only the groups of AddRaft have a log archive");
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, BackupEndpoints> resolve)
@@ -23,6 +26,18 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         operated.MapPost("/restore/cancel", context => resolve(context).CancelRestoreAsync(context));
         operated.MapPost("/init", context => resolve(context).InitializeAsync(context));
         operated.MapPost("/erase", context => resolve(context).EraseAsync(context));
+    }
+
+    /// <summary>Refuses to send a backup of a cluster that has a key to a caller who would store it as it is.</summary>
+    /// <exception cref="RequestRefusedException">The request lacks <see cref="AcceptUnencrypted"/>.</exception>
+    public static void RequireProtection(HttpContext context, ArchiveClient? archive)
+    {
+        if (archive is { Codec.Encrypts: true } && context.Request.Headers[AcceptUnencrypted] != "true")
+        {
+            throw Refused(
+                "this cluster has an encryption key, but the backup would be stored unencrypted; pass --key-file to raftctl "
+                + $"0.4.0 or later. If you mean that, pass --unencrypted, or send the header '{AcceptUnencrypted}: true'");
+        }
     }
 
     private async Task InitializeAsync(HttpContext context)
@@ -106,6 +121,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     private async Task WriteAsync(HttpContext context)
     {
         var target = Allow(context, "groups", "stale");
+        RequireProtection(context, archive);
         var options = new BackupOptions
         {
             Groups = target.Parameter("groups")?.Split(',') ?? [],

@@ -14,6 +14,9 @@ internal sealed class EncryptionKeys
 
     public static EncryptionKeys None { get; } = new([]);
 
+    /// <summary>No keys, because the operator has said so with <c>none</c>.</summary>
+    public static EncryptionKeys Declined { get; } = new([]);
+
     /// <summary>The IDs, which reveal nothing about the keys.</summary>
     public IEnumerable<ulong> Ids => _keys.Select(static key => key.Id);
 
@@ -37,7 +40,12 @@ internal sealed class EncryptionKeys
     {
         if (string.IsNullOrEmpty(file.Value))
         {
-            return string.IsNullOrEmpty(text.Value) ? None : Parse(text.Name, text.Value);
+            return text.Value?.ToUpperInvariant() switch
+            {
+                null or "" => None,
+                "NONE" => Declined,
+                _ => Parse(text.Name, text.Value),
+            };
         }
 
         if (!string.IsNullOrEmpty(text.Value))

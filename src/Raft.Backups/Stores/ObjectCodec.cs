@@ -29,6 +29,9 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
 
     public bool Encrypts => !keys.IsEmpty;
 
+    /// <summary>Whether there is a key, or the operator has declined one. Otherwise it may have been forgotten.</summary>
+    public bool IsChosen => Encrypts || keys == EncryptionKeys.Declined;
+
     /// <summary>The ID of the key that encrypts new objects; null without encryption.</summary>
     public ulong? WritingKeyId => Encrypts ? keys.Ids.First() : null;
 

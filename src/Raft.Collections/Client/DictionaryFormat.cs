@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Serialization.Json;
 
 namespace Raft.Collections.Client;
@@ -109,7 +110,8 @@ internal sealed class DictionaryFormat<TKey, TValue>
         }
         catch (Exception cause) when (cause is FormatException or OverflowException or DecoderFallbackException)
         {
-            throw Unreadable("key", key, typeof(TKey), cause);
+            // The parser's message quotes the key.
+            throw Unreadable("key", key, typeof(TKey), cause: null);
         }
     }
 
@@ -137,12 +139,14 @@ internal sealed class DictionaryFormat<TKey, TValue>
         }
         catch (Exception cause) when (cause is JsonException or NotSupportedException or DecoderFallbackException)
         {
-            throw Unreadable("value of", key, typeof(TValue), cause);
+            throw Unreadable("value", key, typeof(TValue), cause);
         }
     }
 
-    private InvalidDataException Unreadable(string what, ReadOnlyMemory<byte> key, Type type, Exception cause) => new(
-        $"The {what} '{Encoding.UTF8.GetString(key.Span)}' is not a valid '{type}'; open '{_name}' with the same types "
-            + $"everywhere. Cause: {cause.Message}",
-        cause);
+    private InvalidDataException Unreadable(string what, ReadOnlyMemory<byte> key, Type type, Exception? cause) =>
+        new InvalidDataException(
+            $"A {what} is not a valid '{type}'; open '{_name}' with the same types everywhere."
+                + (cause is null ? null : $" Cause: {cause.Message}"),
+            cause)
+            .WithKey(Encoding.UTF8.GetString(key.Span));
 }

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
+using Raft.Actors.Common.Logging;
 using Raft.Tables.Keys;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;
@@ -30,7 +31,7 @@ internal sealed class TableCopy<TKey, TRow> : IReadOnlyDictionary<TKey, TRow>
         _entries.Select(static entry => (entry.Key, entry.Value.Key));
 
     public TRow this[TKey key] =>
-        TryGetValue(key, out var row) ? row : throw new KeyNotFoundException($"there is no row with the key '{key}'");
+        TryGetValue(key, out var row) ? row : throw new KeyNotFoundException("there is no row with that key").WithKey(key);
 
     public static TableCopy<TKey, TRow> CreateEmpty(byte[] prefix, bool isDescending)
     {

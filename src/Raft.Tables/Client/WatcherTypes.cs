@@ -1,3 +1,4 @@
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Serialization.Schemas;
 using Raft.Tables.Json;
 using Raft.Tables.Schemas;
@@ -62,7 +63,7 @@ internal sealed class WatcherTypes(TableDefinition table, TableDefinition? local
         var key = table.Keys.Decode(bytes);
         return bytes.SequenceEqual(table.Keys.Encode(key))
             ? key
-            : throw new NotSupportedException($"its key becomes '{key}', which is another; {Remedy}");
+            : throw new NotSupportedException($"its key becomes another; {Remedy}").WithKey(key);
     }
 
     public object ReadRow(RowValue row, StoredDefaults? defaults)

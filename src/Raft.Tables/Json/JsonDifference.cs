@@ -7,8 +7,10 @@ namespace Raft.Tables.Json;
 internal static class JsonDifference
 {
     /// <summary>Returns the path of a property that differs, or <c>$</c> for the whole value; null if none does.</summary>
-    public static string? Find(byte[] left, byte[] right) =>
-        left.AsSpan().SequenceEqual(right) ? null : Find(JsonNode.Parse(left), JsonNode.Parse(right), path: null);
+    public static string? Find(Type type, byte[] left, byte[] right) =>
+        !left.AsSpan().SequenceEqual(right) && Find(JsonNode.Parse(left), JsonNode.Parse(right), path: null) is { } path
+            ? JsonPaths.WithoutKeys(path, type)
+            : null;
 
     /// <summary>Returns the path of a stored value that reading has changed, outside of converters; null if none.</summary>
     /// <param name="stored">The stored value.</param>

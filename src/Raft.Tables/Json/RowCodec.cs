@@ -189,7 +189,8 @@ internal sealed class RowCodec
 
     private string? FindAltered(ReadOnlySpan<byte> stored, byte[] read) =>
         !stored.SequenceEqual(read) && JsonDifference.FindAltered(Parse(stored), Parse(read)) is { } path
-            ? $"a constructor, a collection or a nullable annotation changes the stored '{_type.Name}{path}' when it is read"
+            ? "a constructor, a collection or a nullable annotation changes the stored "
+                + $"'{_type.Name}{JsonPaths.WithoutKeys(path, _type)}' when it is read"
             : null;
 
     private void RequireUnaltered(ReadOnlySpan<byte> stored, byte[] read)

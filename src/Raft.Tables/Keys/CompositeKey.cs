@@ -1,6 +1,7 @@
 using System.CodeDom.Compiler;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 
@@ -142,8 +143,9 @@ internal sealed class CompositeKey : KeyCodec
         if (!IsTuple && (key.GetType() != Type || !key.Equals(_constructor.Invoke(values.AsSpan()))))
         {
             throw new ArgumentException(
-                $"the key '{key}' differs from the {Type.Name} that its constructor creates from "
-                + $"{string.Join(", ", _parts.Select(static part => part.Name))}; let the constructor keep these values");
+                $"a key differs from the {Type.Name} that its constructor creates from "
+                + $"{string.Join(", ", _parts.Select(static part => part.Name))}; let the constructor keep these values")
+                .WithKey(key);
         }
     }
 

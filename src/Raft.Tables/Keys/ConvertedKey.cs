@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Tables.Keys;
@@ -69,7 +70,7 @@ internal sealed class ConvertedKey : KeyCodec
         if (!key.Equals(copy))
         {
             throw new ArgumentException(
-                $"the key '{key}' is read back as '{copy}'; let {_converter.GetType().Name} keep all that Equals compares");
+                $"a key is read back as another; let {_converter.GetType().Name} keep all that Equals compares").WithKey(key);
         }
     }
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using System.Globalization;
 using Raft.Actors.Serialization.Schemas;
 
 namespace Raft.Tables.Keys;
@@ -54,30 +53,17 @@ internal abstract class KeyCodec(Type type, KeyFormat format)
         }
     }
 
-    /// <summary>Names a key in a message, also one that this release cannot decode.</summary>
-    public string Describe(ReadOnlySpan<byte> bytes)
+    /// <summary>Returns the fingerprint that stands for a key in messages, without running the application's code.</summary>
+    public string FingerprintOf(ReadOnlySpan<byte> bytes)
     {
         try
         {
-            return string.Create(CultureInfo.InvariantCulture, $"'{Decode(bytes)}'");
-        }
-        catch (Exception cause) when (cause is not OutOfMemoryException)
-        {
-            return DescribeBytes(bytes);
-        }
-    }
-
-    /// <summary>Describes a key as <c>raftctl</c> does, without running the application's code.</summary>
-    public string DescribeBytes(ReadOnlySpan<byte> bytes)
-    {
-        try
-        {
-            return $"'{KeyText.Format(format, bytes)}'";
+            return KeyText.FingerprintOf(KeyText.Format(format, bytes));
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             // The data check also meets the keys of a table that another release has declared with another type.
-            return $"0x{Convert.ToHexString(bytes)}";
+            return KeyText.FingerprintOf($"0x{Convert.ToHexStringLower(bytes)}");
         }
     }
 

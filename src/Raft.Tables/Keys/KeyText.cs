@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Numerics;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using Raft.Tables.Formats;
 
@@ -48,6 +50,10 @@ internal static class KeyText
             throw new InvalidDataException($"a stored key is not of type {keyType}: {cause.Message}", cause);
         }
     }
+
+    /// <summary>Returns a short hash of a key's text, by which an operator finds a row that a message must not name.</summary>
+    public static string FingerprintOf(string text) =>
+        $"#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 4))}";
 
     /// <exception cref="FormatException">The text is not a key of that type.</exception>
     public static byte[] Parse(KeyFormat keyType, string text)

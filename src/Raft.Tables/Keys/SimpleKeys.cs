@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
+using Raft.Actors.Common.Logging;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
 
@@ -83,7 +84,7 @@ internal static class SimpleKeys
 
     private static BigInteger FromDateTime(DateTime key) => key.Kind != DateTimeKind.Local
         ? key.Ticks
-        : throw new ArgumentException($"the key {key:O} is a local time, which depends on the server; use UTC");
+        : throw new ArgumentException("a key is a local time, which depends on the server; use UTC").WithKey(key);
 
     private static BigInteger FromDouble(double key)
     {

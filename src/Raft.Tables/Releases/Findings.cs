@@ -121,5 +121,5 @@ internal sealed class Findings(StateSchema schema)
 
     private string Describe(ReadOnlySpan<byte> key) => _texts.Seek(key, SeekMode.At) is { } text
         ? Encoding.UTF8.GetString(text.Value.Span)
-        : $"this release cannot use {schema.FindTable(key)?.DescribeStoredRow(key) ?? "some data"}. Roll back, or repair it";
+        : $"this release cannot use {schema.FindTable(key)?.DescribeRow(key) ?? "some data"}. Roll back, or repair it";
 }

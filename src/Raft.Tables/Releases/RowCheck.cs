@@ -109,5 +109,6 @@ internal static class RowCheck
 
     private static string Describe(string action, TableDefinition? table, StoredRow row, Exception cause) =>
         $"this release cannot {action} {table?.DescribeRow(row.KeySpan) ?? "the state"}: "
-        + $"{Exceptions.MakeReadable(cause).Message.TrimEnd('.')}. Roll back, fix the code, or replace the row";
+        + $"{Exceptions.MakeReadable(cause).Message.TrimEnd('.')}. Roll back, fix the code, or replace the row, which "
+        + "'raftctl table export --fingerprint' finds";
 }

@@ -260,7 +260,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
     private RowVerdict GiveUp(StoredRow row, string reason)
     {
         var table = typed.Machine.Schema.FindTable(row.KeySpan);
-        var subject = table?.DescribeStoredRow(row.KeySpan) ?? "the state, a timer or a message";
+        var subject = table?.DescribeRow(row.KeySpan) ?? "the state, a timer or a message";
         var finding = $"this release cannot check {subject}, because {reason}. If that lasts, roll back, or fix the code";
         return new RowVerdict(finding) { IsUnreadable = true, IsTimeout = true };
     }

@@ -114,9 +114,12 @@ internal sealed class OpenIndexes(Transaction transaction, OpenTable table)
                 RequireAllRows(index);
             }
 
-            if (Definition.FindDuplicate(transaction, index, key) is { } duplicate)
+            // The caller must learn nothing about the other row, which may be another customer's.
+            if (Definition.FindDuplicate(transaction, index, key) is not null)
             {
-                throw new ConstraintException($"{duplicate}; look the value up in the index before you write it");
+                throw new ConstraintException(
+                    $"two rows of {Definition.Name} would have the same value in the unique index {index.Name}; look the "
+                    + "value up in the index before you write it");
             }
         }
     }

@@ -270,7 +270,7 @@ internal sealed class OpenTable
         var decodedKey = Definition.Keys.Decode(key.AsSpan(Definition.Prefix.Length));
         if (decodedKey is null || !Definition.Keys.Encode(decodedKey, Definition.Prefix).AsSpan().SequenceEqual(key))
         {
-            throw new NotSupportedException($"the key's type turns it into '{decodedKey}', so no handler would find the row");
+            throw new NotSupportedException("the key's type turns it into another, so no handler would find the row");
         }
 
         row = row with { Defaults = _defaults.GetValueOrDefault(row.Version) };

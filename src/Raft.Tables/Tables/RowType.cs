@@ -87,7 +87,8 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         row.Defaults?.RequireConstant(row.Json.Span);
         codec.RequireUnalteredIn(codec.Read(json), json);
         if (row.Version != LatestVersion
-            && JsonDifference.Find(Codec.WriteUnverified(Read(row)), Codec.WriteUnverified(Read(row))) is { } varying)
+            && JsonDifference.Find(Codec.Type, Codec.WriteUnverified(Read(row)), Codec.WriteUnverified(Read(row)))
+                is { } varying)
         {
             throw new NotSupportedException(
                 $"its migration gives '{varying}' another value each time; compute it from the old row, without a clock or "
@@ -171,7 +172,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         var json = Serialize(stored, stage, replaced, origins);
         RowValue? row = json is null ? null : new RowValue(VersionOf(stage), [], json);
         if (stage < _migrations.Count
-            && JsonDifference.Find(Codec.Write(value), Codec.Write(Read((row ?? replaced)!.Value))) is { } lost)
+            && JsonDifference.Find(Codec.Type, Codec.Write(value), Codec.Write(Read((row ?? replaced)!.Value))) is { } lost)
         {
             throw new CommandRefusedException(new CommandNotSupported(
                 $"a row of {owner} cannot be stored until migration {_migrations[stage].Version} has begun, because converting "
@@ -202,7 +203,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         }
 
         var restored = migration.Down(converted) ?? throw ReturnedNull(stage);
-        if (JsonDifference.Find(before, CodecAt(stage).WriteUnverified(restored)) is { } lost)
+        if (JsonDifference.Find(CodecAt(stage).Type, before, CodecAt(stage).WriteUnverified(restored)) is { } lost)
         {
             throw new NotSupportedException(
                 $"migration {migration.Version} would lose '{lost}', which differs after converting the row up and down again; "

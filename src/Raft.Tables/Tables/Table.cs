@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Raft.Actors.Common.Logging;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;
 
@@ -44,7 +45,7 @@ public sealed class Table<TKey, TRow> : RowRange<TKey, TKey, TRow>, IReadOnlyDic
     {
         get => TryGetValue(key, out var row)
             ? row
-            : throw new KeyNotFoundException($"{Handle.Definition.Name} has no row with the key '{key}'");
+            : throw new KeyNotFoundException($"{Handle.Definition.Name} has no row with that key").WithKey(key);
         set => Handle.Open().Set(Encode(key), value ?? throw new ArgumentNullException(nameof(value)));
     }
 
@@ -70,7 +71,7 @@ public sealed class Table<TKey, TRow> : RowRange<TKey, TKey, TRow>, IReadOnlyDic
     {
         if (!TryAdd(key, row))
         {
-            throw new ArgumentException($"{Handle.Definition.Name} already has a row with the key '{key}'");
+            throw new ArgumentException($"{Handle.Definition.Name} already has a row with that key").WithKey(key);
         }
     }
 

@@ -91,9 +91,9 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
             return null;
         }
 
-        return $"the rows {Keys.DescribeBytes(IndexDefinition.RowKeyOf(first))} and "
-            + $"{Keys.DescribeBytes(IndexDefinition.RowKeyOf(second))} of {name} both have "
-            + $"{index.Keys.DescribeBytes(key.AsSpan(index.Prefix.Length))} in the unique index {index.Name}";
+        return $"the rows {Keys.FingerprintOf(IndexDefinition.RowKeyOf(first))} and "
+            + $"{Keys.FingerprintOf(IndexDefinition.RowKeyOf(second))} of {name} have the same value in the unique index "
+            + index.Name;
     }
 
     /// <summary>Returns why a new build may not mean what it would find in this table; null if there is no doubt.</summary>
@@ -124,14 +124,12 @@ internal sealed class TableDefinition(string name, Type keyType, Type rowType)
         if (!stored.SequenceEqual(Keys.Encode(Keys.Decode(stored))))
         {
             throw new NotSupportedException(
-                $"the key's type changes the stored key of {DescribeStoredRow(key)}, so that key would not find its row");
+                $"the key's type changes the stored key of {DescribeRow(key)}, so that key would not find its row");
         }
     }
 
-    public string DescribeRow(ReadOnlySpan<byte> key) => $"the row {Keys.Describe(key[Prefix.Length..])} of {name}";
-
-    /// <inheritdoc cref="KeyCodec.DescribeBytes"/>
-    public string DescribeStoredRow(ReadOnlySpan<byte> key) => $"the row {Keys.DescribeBytes(key[Prefix.Length..])} of {name}";
+    /// <summary>Names a row without its key. <c>raftctl table export --fingerprint</c> finds it.</summary>
+    public string DescribeRow(ReadOnlySpan<byte> key) => $"the row {Keys.FingerprintOf(key[Prefix.Length..])} of {name}";
 
     private sealed record DecodedEntry(StoredRow Row, CatalogEntry Entry);
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Raft.Actors.Common.Logging;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;
 
@@ -50,11 +51,11 @@ public sealed class TableIndex<TValue, TKey, TRow> : RowRange<TValue, TKey, TRow
     public bool TryGetValue(TValue value, [MaybeNullWhen(false)] out TRow row)
     {
         var found = this[value].Take(2).ToList();
-        if (found is [var first, var second])
+        if (found.Count > 1)
         {
             throw new InvalidOperationException(
-                $"the rows '{first.Key}' and '{second.Key}' of {Handle.Definition.Name} both have '{value}'; enumerate "
-                + "index[value] to get all of them");
+                $"several rows of {Handle.Definition.Name} have that value; enumerate index[value] to get all of them")
+                .WithKey(value);
         }
 
         row = found.FirstOrDefault().Value;

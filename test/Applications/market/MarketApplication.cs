@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -29,10 +27,7 @@ public static class MarketApplication
 
         // The Helm chart gives this token to the application, and to raftctl in its pod.
         var token = builder.Configuration["RAFT_HTTP_TOKEN"];
-        builder.Services.AddAuthorizationBuilder().AddPolicy("operators", policy => policy.RequireAssertion(context =>
-            context.Resource is HttpContext http && CryptographicOperations.FixedTimeEquals(
-                Encoding.UTF8.GetBytes(http.Request.Headers.Authorization.ToString()),
-                Encoding.UTF8.GetBytes($"Bearer {token}"))));
+        builder.Services.AddAuthorizationBuilder().AddRaftTokenPolicy("operators", token);
         var app = builder.Build();
         app.MapRaft(operate: token is null ? null : "operators");
         app.MapHealthChecks("/ready", new() { Predicate = check => check.Tags.Contains("ready") });

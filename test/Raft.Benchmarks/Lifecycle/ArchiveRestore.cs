@@ -31,7 +31,7 @@ internal sealed class ArchiveRestore(string directory, string executable, long s
 
         await using var bucket = await SlowBucket.StartAsync(Store);
         var yardstick = await MeasureYardstickAsync(bucket);
-        using var hosts = CreateHosts($"raft.backup.url = {HoconText.Quote(bucket.StoreUrl)}");
+        using var hosts = CreateHosts($"raft.backup {{ url = {HoconText.Quote(bucket.StoreUrl)}, encryption-key = none }}");
         hosts.Launch();
         await HttpHosts.UntilAsync(() => hosts.IsAwaitingRestoreAsync(0));
         string[] restore = ["archive", "restore", "--latest", "--url", hosts.UrlOf(await hosts.FindLeaderAsync(), "")];
