@@ -108,8 +108,10 @@ public sealed partial class RaftClient
     /// <summary>Returns the server of a group in the process with an address.</summary>
     internal static IActorRef ResolveServer(ActorSystem system, string address, string group)
     {
-        var provider = ((ExtendedActorSystem)system).Provider;
-        return Remoting.Of(system).Wrap(ClientEnvironment.Of(system).Resolve(provider, address, ServerPath.NameOf(group)));
+        var extended = (ExtendedActorSystem)system;
+        var server = ClientEnvironment.Of(system)
+            .Resolve(extended.Provider, AddressScheme.Adapt(extended, address), ServerPath.NameOf(group));
+        return Remoting.Of(system).Wrap(server);
     }
 
     private static Func<ImmutableArray<string>>? CreateContactProvider(ActorSystem system, RaftClientSettings settings)

@@ -26,6 +26,13 @@ internal static class AddressScheme
         return self.Contains(Secure, StringComparison.Ordinal) ? plain.Replace(Plain, Secure, StringComparison.Ordinal) : plain;
     }
 
+    /// <summary>Returns a member's address, changed by <see cref="WithTlsOf"/> if the system has no transport for it.</summary>
+    public static string Adapt(ExtendedActorSystem system, string address)
+    {
+        var adapted = WithTlsOf(system.Provider.DefaultAddress.ToString(), address);
+        return adapted != address && Address.TryParse(address, out _) && !IsUsable(system, address) ? adapted : address;
+    }
+
     /// <summary>Returns whether an actor system has a transport for an address, or has no remoting to check it against.</summary>
     public static bool IsUsable(ExtendedActorSystem system, string address) =>
         system.Provider.DefaultAddress.HasLocalScope

@@ -16,9 +16,6 @@ namespace Raft.Actors.Transport.Peers;
 internal sealed class RemotePeerResolver(ExtendedActorSystem system, string group) : IPeerResolver
 {
     /// <inheritdoc />
-    public IActorRef Resolve(Server server)
-    {
-        var address = AddressScheme.WithTlsOf(system.Provider.DefaultAddress.ToString(), server.Address);
-        return system.Provider.ResolveCurrent($"{address}/user/{ServerPath.NameOf(group)}");
-    }
+    public IActorRef Resolve(Server server) =>
+        system.Provider.ResolveCurrent($"{AddressScheme.Adapt(system, server.Address)}/user/{ServerPath.NameOf(group)}");
 }
