@@ -39,10 +39,14 @@ internal sealed class GroupRestore(
     /// <inheritdoc cref="CompleteRestore.IsForWaitingGroup" />
     public bool IsForWaitingGroup { get; init; }
 
+    /// <summary>Whether the group may have had data at <see cref="CheckAsync"/>.</summary>
+    public bool ReplacesData { get; private set; }
+
     /// <summary>Requires that the replicas have this state machine, unless its name is null, and room for the state.</summary>
     public async Task CheckAsync(string? stateMachine)
     {
-        var limit = await checks.RequireRoomAsync(client, new CheckRestore(_content.Bytes, stateMachine)).ConfigureAwait(false);
+        (var limit, ReplacesData) = await checks.RequireRoomAsync(client, new CheckRestore(_content.Bytes, stateMachine))
+            .ConfigureAwait(false);
         _chunkBytes = Math.Min(limit, MaxChunkBytes);
     }
 

@@ -19,9 +19,9 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
     private ImmutableDictionary<(string Address, long DiskBytes), long> _neededBytes = [];
 
     /// <summary>Requires room for a group's state, in addition to the groups that were checked before.</summary>
-    /// <returns>The size of the largest command that all replicas accept.</returns>
+    /// <returns>The size of the largest command that all replicas accept, and whether the group may have data.</returns>
     /// <exception cref="RaftRequestException">A replica refused, or no majority responded.</exception>
-    public async Task<int> RequireRoomAsync(RaftClient client, CheckRestore check)
+    public async Task<(int MaxCommandBytes, bool HasData)> RequireRoomAsync(RaftClient client, CheckRestore check)
     {
         var rooms = await AskAllAsync<RestoreRoom>(client, check).ConfigureAwait(false);
         foreach (var (server, room) in rooms)
@@ -36,7 +36,8 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
             }
         }
 
-        return rooms.Min(static replica => replica.Response.MaxCommandBytes);
+        var responses = rooms.ConvertAll(static replica => replica.Response);
+        return (responses.Min(static room => room.MaxCommandBytes), responses.Exists(static room => !room.IsUnused));
     }
 
     /// <summary>Waits until the replicas have built the state of a complete upload.</summary>

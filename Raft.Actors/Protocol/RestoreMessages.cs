@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -105,7 +107,11 @@ internal sealed record CheckRestore(long Bytes, string? StateMachine) : IRaftReq
 /// <param name="DiskBytes">The size of the disk, by which a server's disks are distinguished.</param>
 /// <param name="MaxCommandBytes">The value of <c>raft.admission.max-command-bytes</c>.</param>
 internal sealed record RestoreRoom(long NeededBytes, [Signed] long? AvailableBytes, long DiskBytes, int MaxCommandBytes)
-    : IRaftReply;
+    : IRaftReply
+{
+    /// <summary>Whether the replica's log proves that no command or restore has ever reached it.</summary>
+    [Key(4)] public bool IsUnused { get; init; }
+}
 
 /// <summary>
 /// Asks one replica to build the state of a complete upload beside its current state. Repeat it while the response is

@@ -57,9 +57,12 @@ public sealed class Format3BackupTests : IDisposable
         await using (var first = await StartAsync())
         {
             Assert.Contains(": valid", await RunAsync("backup", "verify", All));
-            await RunAsync("backup", "restore", All, "--yes");
+            var shop = RuntimeOf(first).GetClient("shop");
+            await shop.RequestAsync<Applied>(new ApplyBarrier());
+            var identity = (await shop.RequestAsync<RaftStatus>(new GetStatus())).Identity;
+            await RunAsync("backup", "restore", All, "--yes", "--replace", $"{identity}");
             await AssertContentsAsync(first);
-            await RuntimeOf(first).GetClient("shop").RequestAsync<SnapshotTaken>(new TakeSnapshot());
+            await shop.RequestAsync<SnapshotTaken>(new TakeSnapshot());
             await RunAsync("backup", "create", _directory["new.raftbackup"]);
             await first.StopAsync();
         }

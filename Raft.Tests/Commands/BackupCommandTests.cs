@@ -52,6 +52,31 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Backup_of_another_cluster_replaces_data_only_if_the_target_is_named()
+    {
+        var file = _directory["staging.raftbackup"];
+        await using (var staging = await StartAsync())
+        {
+            await NotesOf(staging).SetAsync("order", "test");
+            await RunAsync("backup", "create", file);
+            await staging.StopAsync();
+        }
+
+        Directory.Delete(_directory["data"], recursive: true);
+        await using var production = await StartAsync();
+        await NotesOf(production).SetAsync("order", "real");
+
+        await RefuseAsync("add --replace ", "backup", "restore", file, "--yes", "--replace", new string('0', 32));
+        var (_, _, error) = await HostCommands.RunAsync(_environment, "backup", "restore", file, "--yes");
+        Assert.Equal("real", (await NotesOf(production).GetAsync("order"))?.Value);
+        await RunAsync("backup", "restore", file, "--yes", "--replace", error.Split("--replace ")[1].Split(' ')[0]);
+        Assert.Equal("test", (await NotesOf(production).GetAsync("order"))?.Value);
+
+        static IReplicatedDictionary<string, string> NotesOf(WebApplication app) =>
+            app.Services.GetRequiredService<IReplicatedDictionary<string, string>>();
+    }
+
+    [Fact]
     public async Task Client_writes_and_restores_encrypted_backups_and_refuses_others()
     {
         _environment["Raft__Backup__EncryptionKeyFile"] = _directory["keys"];

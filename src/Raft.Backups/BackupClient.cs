@@ -367,9 +367,21 @@ public sealed class BackupClient
             }).ConfigureAwait(false);
         }
 
+        var isNamed = plans.Exists(plan => plan.Configuration.Identity.ToString() == run.Options.TargetIdentity);
+        if (!isNamed && !run.Options.IsDryRun && plans.Find(static plan => plan.ReplacesOtherData) is { } foreign)
+        {
+            throw new BackupException(
+                $"group '{foreign.Group.Name}' has data, and the backup is from another cluster or group. Check that the URL "
+                + $"names the cluster that you mean. To destroy that data, add --replace {foreign.Configuration.Identity} "
+                + $"({nameof(RestoreOptions.TargetIdentity)} in code). Nothing was changed");
+        }
+
         return plans;
     }
 
     /// <summary>One group of a backup, the group that it replaces, that group's configuration, and the upload to it.</summary>
-    private sealed record RestorePlan(BackupGroup Group, GroupBackup Target, Configuration Configuration, GroupRestore Upload);
+    private sealed record RestorePlan(BackupGroup Group, GroupBackup Target, Configuration Configuration, GroupRestore Upload)
+    {
+        public bool ReplacesOtherData => Group.IsForeign && Upload.ReplacesData && !Configuration.IsAwaitingRestore;
+    }
 }

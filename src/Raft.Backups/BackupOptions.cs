@@ -33,6 +33,12 @@ public sealed record RestoreOptions : BackupOptions
     /// <summary>The names that the restored groups have in the backup; empty for all.</summary>
     internal IReadOnlyList<string> SourceGroups => SourceGroup is { } source ? [source] : Groups;
 
+    /// <summary>
+    /// The identity of one of the groups that are replaced. A backup of another cluster or group replaces data only with it, and
+    /// the refusal says what it is. The default is null.
+    /// </summary>
+    public string? TargetIdentity { get; init; }
+
     /// <summary>Whether to upload and check everything, and then discard it; false by default.</summary>
     public bool IsDryRun { get; init; }
 }

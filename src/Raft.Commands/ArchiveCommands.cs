@@ -112,15 +112,16 @@ internal sealed class ArchiveCommands(ServerOptions options)
     private CliCommand Restore()
     {
         var yes = CommandHelpers.Yes();
-        var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment") { yes });
+        var replace = BackupCommands.Replace();
+        var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment") { replace, yes });
         return restore.WithAction(async parsed =>
         {
-            var query = TargetOf(parsed);
             if (!parsed.GetValue(yes))
             {
-                return await PreviewAsync(parsed, query);
+                return await PreviewAsync(parsed, TargetOf(parsed));
             }
 
+            var query = TargetOf(parsed, replaced: parsed.GetValue(replace));
             var restored = await BackupCommands.RestoreFromArchiveAsync(options, parsed, $"/archive/restore{query}");
             await BackupCommands.PrintRestoredAsync(options, parsed, restored, "the replayed archive: restored");
             await NameOmittedAsync(parsed, restored.Groups.Select(static group => group.Name));
@@ -184,7 +185,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         return command;
     }
 
-    private string TargetOf(ParseResult parsed, bool requiresTarget = true)
+    private string TargetOf(ParseResult parsed, bool requiresTarget = true, string? replaced = null)
     {
         var time = ParseTime(_time.Name, parsed.GetValue(_time));
         var index = parsed.GetValue(_index);
@@ -195,7 +196,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
             throw new UsageException("give exactly one of --latest, --time and --index");
         }
 
-        return QueryOf(parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)));
+        return QueryOf(
+            parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)), ("replace", replaced));
     }
 
     private string[] GroupsOf(ParseResult parsed) => BackupCommands.TargetsOf(options.UrlsOf(parsed), parsed.All(_groups));

@@ -58,7 +58,8 @@ internal static class BackupCommands
             var heading = $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}";
             return await PrintAsync(options, parsed, manifest, $"{heading}; {(codec.Encrypts ? "encrypted" : "not encrypted")}");
         });
-        var restore = new CliCommand("restore", "Replace the cluster's state with a backup's") { groups, from, yes };
+        var replace = Replace();
+        var restore = new CliCommand("restore", "Replace the cluster's state with a backup's") { groups, from, replace, yes };
         files.WithBackup(restore, async (parsed, file) =>
         {
             options.RequireEncryptionOfData(parsed);
@@ -67,6 +68,7 @@ internal static class BackupCommands
                 Groups = TargetsOf(options.UrlsOf(parsed), parsed.All(groups)),
                 IsDryRun = !parsed.GetValue(yes),
                 SourceGroup = parsed.GetValue(from),
+                TargetIdentity = parsed.GetValue(replace),
             };
             var codec = files.CodecOf(parsed);
             await using var stored = await BackupFiles.OpenSeekableAsync(file, parsed);
@@ -79,6 +81,9 @@ internal static class BackupCommands
         return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore, cancel };
     }
 
+    public static Option<string?> Replace() => CommandHelpers.NonEmpty<string?>(
+        "--replace", "The identity of the group whose data another cluster's may replace");
+
     /// <summary>Verifies a backup, restores it through a server, prints the outcome and returns the exit code.</summary>
     /// <param name="options">The options that name the servers.</param>
     /// <param name="parsed">The command line.</param>
@@ -90,7 +95,9 @@ internal static class BackupCommands
         ServerOptions options, ParseResult parsed, string name, Stream stored, ObjectCodec codec, RestoreOptions restoring)
     {
         var isDryRun = restoring.IsDryRun;
-        var query = Query([.. restoring.Groups], ("dry-run", isDryRun ? "true" : null), ("from", restoring.SourceGroup));
+        var query = Query(
+            [.. restoring.Groups], ("dry-run", isDryRun ? "true" : null), ("from", restoring.SourceGroup),
+            ("replace", restoring.TargetIdentity));
         var backup = await ProgressBar.RunAsync(parsed, "verifying", report => VerifiedBackup.VerifyAsync(
             codec, stored, restoring.SourceGroups, default, pass => new ProgressStream(pass, pass.Length, report)));
         using var servers = options.ServersOf(parsed);

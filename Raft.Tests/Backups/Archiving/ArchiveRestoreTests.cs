@@ -89,7 +89,7 @@ public sealed class ArchiveRestoreTests
         Assert.Equal(notes[0], ((Notes)read.Result!).Keys[0]);
         Assert.Equal(notes, await cluster.ReplayAsync(ArchiveTarget.Latest));
 
-        Task RestoreAsync() => cluster.Runtime.Archive.RestoreAsync(ArchiveTarget.Latest, new BackupOptions(), default);
+        Task RestoreAsync() => cluster.Runtime.Archive.RestoreAsync(ArchiveTarget.Latest, new RestoreOptions(), default);
     }
 
     /// <summary>Archives half of the notes in a base and the others in the log, and then loses the disks.</summary>

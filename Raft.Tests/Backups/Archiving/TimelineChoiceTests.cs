@@ -29,6 +29,19 @@ public sealed class TimelineChoiceTests
     }
 
     [Fact]
+    public void Timelines_of_several_clusters_need_a_choice_whether_open_or_closed()
+    {
+        for (var seed = 0; seed < 300; seed++)
+        {
+            var timelines = Generate(new Random(seed));
+
+            var refusal = Record.Exception(() => TimelineChoice.RequireOneCluster(timelines));
+
+            Assert.Equal(timelines.Exists(end => end.Timeline.Group != timelines[0].Timeline.Group), refusal is BackupException);
+        }
+    }
+
+    [Fact]
     public void Leader_continues_only_a_timeline_that_its_log_proves_or_that_has_never_had_a_rival()
     {
         for (var seed = 0; seed < 300; seed++)

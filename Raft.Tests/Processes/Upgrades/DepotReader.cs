@@ -45,8 +45,7 @@ internal sealed class DepotReader(DepotRecording recording)
         using var directory = new TemporaryDirectory();
         await File.WriteAllTextAsync(directory["keys"], DepotRecording.Key);
         string[] key = kind == "encrypted" ? ["--key-file", directory["keys"]] : [];
-        await using var server = await DepotServer.StartAsync(directory["data"], "new");
-        await server.AwaitReadinessAsync();
+        await using var server = await DepotServer.StartAsync(directory["data"], "new", "AutoInit=false");
 
         await server.RunAsync(["backup", "restore", recording[$"{kind}.raftbackup"], "--yes", .. key]);
 

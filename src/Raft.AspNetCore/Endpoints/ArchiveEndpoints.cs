@@ -133,13 +133,18 @@ internal static class ArchiveEndpoints
     /// </summary>
     private static async Task RestoreAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
-        target.AllowOnly("groups", "time", "index", "timeline");
+        target.AllowOnly("groups", "time", "index", "timeline", "replace");
         var moment = MomentOf(target);
         context.Response.ContentType = "application/octet-stream";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         var records = new BackupWriter(context.Response.Body);
         var progress = new LatestProgress();
-        var options = new BackupOptions { Groups = GroupsOf(target), Progress = progress };
+        var options = new RestoreOptions
+        {
+            Groups = GroupsOf(target),
+            Progress = progress,
+            TargetIdentity = TextOf(target, "replace"),
+        };
         var aborted = context.RequestAborted;
         var restoring = Task.Run(() => archive.RestoreAsync(moment, options, aborted), CancellationToken.None);
         try

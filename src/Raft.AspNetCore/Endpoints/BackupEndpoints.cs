@@ -115,6 +115,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     {
         Groups = target.Parameter("groups")?.Split(',') ?? [],
         SourceGroup = target.Parameter("from"),
+        TargetIdentity = target.Parameter("replace"),
         IsDryRun = target.Parameter("dry-run") is not null,
     };
 
@@ -149,7 +150,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {
-        var options = RestoreOptionsOf(Allow(context, "groups", "from", "dry-run"));
+        var options = RestoreOptionsOf(Allow(context, "groups", "from", "replace", "dry-run"));
         context.Features.Get<RequestMemory>()?.Reserve(settings.ReadAheadBytes);
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {

@@ -172,7 +172,7 @@ public sealed class ArchiveClient
     /// </summary>
     /// <exception cref="BackupException">As for an export or a restore.</exception>
     internal async Task<BackupManifest> RestoreAsync(
-        ArchiveTarget target, BackupOptions options, CancellationToken cancellationToken)
+        ArchiveTarget target, RestoreOptions options, CancellationToken cancellationToken)
     {
         using var replayed = Select(options.Groups)[0].CreateScratchFile();
         BackupManifest manifest;
@@ -190,8 +190,7 @@ public sealed class ArchiveClient
 
         // This process has just written the manifest, and the restore verifies every record before it changes anything.
         using var decoded = Codec.Decode(replayed.OpenRead());
-        var restoring = new RestoreOptions { Progress = options.Progress, RetryTimeout = options.RetryTimeout };
-        return await new BackupClient(_groups).RestoreAsync(manifest, decoded, restoring, cancellationToken)
+        return await new BackupClient(_groups).RestoreAsync(manifest, decoded, options with { Groups = [] }, cancellationToken)
             .ConfigureAwait(false);
     }
 

@@ -116,6 +116,11 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         }
 
         var ends = await group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false);
+        if (target.Timeline is null && !IsServing(configuration))
+        {
+            TimelineChoice.RequireOneCluster(ends);
+        }
+
         var end = TimelineChoice.ToRead(ends, target.Timeline ?? status?.Timeline);
         if (target.Timeline is null && IsServing(configuration) && end.Timeline.Group != configuration.Identity)
         {

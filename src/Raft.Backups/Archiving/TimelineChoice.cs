@@ -40,6 +40,20 @@ internal static class TimelineChoice
         return own.FirstOrDefault();
     }
 
+    /// <summary>
+    /// Requires that all timelines are one cluster's. A rehearsal closes production's timeline, so the open one may be a test's.
+    /// </summary>
+    /// <exception cref="BackupException">A person must choose.</exception>
+    public static void RequireOneCluster(IReadOnlyList<TimelineEnd> timelines)
+    {
+        if (timelines.DistinctBy(static end => end.Timeline.Group).Count() > 1)
+        {
+            throw new BackupException(
+                "several clusters have used this store. Choose the timeline that ends at the time of the loss, with --group and "
+                + $"--timeline: {string.Join("; ", timelines)}");
+        }
+    }
+
     /// <summary>Returns the timeline that a target means.</summary>
     /// <param name="timelines">The timelines of all groups that have had this name.</param>
     /// <param name="name">The one that the operator has named, or else the running group's; null if there is neither.</param>

@@ -88,7 +88,8 @@ rm -r "$work/data"
 [ -d "$work/mail" ] || rm "$work/mail"
 for server in 1 2 3; do start bin/renamed/out "$server"; done
 call 1 raft/health/ready > /dev/null
-bin/tools/raftctl backup restore "$work/seats.raftbackup" --yes > /dev/null
+identity=$(call 1 raft/status | sed -n 's/.*"identity": *"\([0-9a-f]*\)".*/\1/p')
+bin/tools/raftctl backup restore "$work/seats.raftbackup" --yes --replace "$identity" > /dev/null
 # Another cluster's backup is paused, in case that cluster still runs.
 bin/tools/raftctl timer resume > /dev/null
 bin/tools/raftctl outbox resume > /dev/null

@@ -258,7 +258,9 @@ internal static class RecoveryActions
         try
         {
             using var stream = new MemoryStream(backup.Bytes);
-            await client.RestoreAsync(stream, options with { Groups = [service.Name], RetryTimeout = RetryTimeout });
+            var target = service.Group.KnownConfiguration.Identity.ToString();
+            await client.RestoreAsync(
+                stream, options with { Groups = [service.Name], RetryTimeout = RetryTimeout, TargetIdentity = target });
             service.Cluster.Coverage.Count("restored", service.Name);
             return RaftOutcome.Done;
         }

@@ -38,9 +38,24 @@ internal sealed class RestoreRequests(
     public void OnCheck(CheckRestore check, (long Free, long Total)? disk)
     {
         var available = disk?.Free - (state.Disk.Space?.ReserveBytes ?? 0);
-        var room = new RestoreRoom(NeededBytes: 0, available, disk?.Total ?? 0, state.Settings.Admission.MaxCommandBytes);
+        var room = new RestoreRoom(NeededBytes: 0, available, disk?.Total ?? 0, state.Settings.Admission.MaxCommandBytes)
+        {
+            IsUnused = IsUnused(),
+        };
         var bounded = check with { Bytes = Math.Min(check.Bytes, MaxCheckedBytes) };
         output.TellStateMachine(new RestoreCheckRequested(bounded, room, output.Sender));
+    }
+
+    private bool IsUnused()
+    {
+        var index = state.Log.BaseIndex + 1;
+        while (index <= state.Log.LastIndex
+            && state.Log.SlotAt(index).Kind is not (EntryKind.Command or EntryKind.Transaction or EntryKind.CompleteRestore))
+        {
+            index++;
+        }
+
+        return state.Log.BaseIndex == 0 && index > state.Log.LastIndex;
     }
 
     /// <summary>Validates and proposes one step of a restore.</summary>

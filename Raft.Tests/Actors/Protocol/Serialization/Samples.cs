@@ -432,6 +432,7 @@ internal static class Samples
             NewGroup = new(NeedsInit: true, "/data/bank/n1", "memory"),
             Archive = new() { HasPredecessor = false },
         }),
+        ("RestoreRoom/unused", new RestoreRoom(1, 2, 3, 4) { IsUnused = true }),
         ("HeartbeatResponse/level", new HeartbeatResponse(Identified, 300) { State = new(131, 0) { SupportedLevel = 2 } }),
         ("BootstrapVoteResponse/level", new BootstrapVoteResponse(Identified, null) { SupportedLevel = 2 }),
         ("BootstrapEntryWritten/level", new BootstrapEntryWritten(Identified, Servers.AtLevel(2))),

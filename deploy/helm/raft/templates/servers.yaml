@@ -60,7 +60,9 @@ spec:
               chmod +x /tools/raftctl
               if [ -e /data/recover ]; then
                 groups=$(cat /data/recover)
+                recent=$(find /data/recover -mmin -15)
                 rm /data/recover
+                [ -n "$recent" ] || { echo "Ignored /data/recover, because it is older than 15 minutes."; exit 0; }
                 recover="/tools/raftctl offline recover --servers $Raft__ServerId@$Raft__Address --yes"
                 for group in $groups; do Raft__Group=$group $recover; done
                 [ -n "$groups" ] || $recover --all-groups
