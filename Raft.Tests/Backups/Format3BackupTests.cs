@@ -10,7 +10,6 @@ using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Backups;
 using Raft.Backups.Stores;
-using Raft.Commands;
 using Raft.Commands.Offline;
 using Raft.Hosting;
 using Raft.Settings;
@@ -245,19 +244,10 @@ public sealed class Format3BackupTests : IDisposable
                 .Select(static field => $"{field.Key}: {field.Value!.ToJsonString()}")));
     }
 
-    private async Task<string> RunAsync(params string[] arguments)
-    {
-        var (code, output, error) = await HostCommands.RunAsync(_environment, arguments);
-        Assert.True(code == ExitCode.Success, error);
-        return output;
-    }
+    private Task<string> RunAsync(params string[] arguments) => HostCommands.AssertSuccessAsync(_environment, arguments);
 
-    private async Task RefuseAsync(string reason, params string[] arguments)
-    {
-        var (code, _, error) = await HostCommands.RunAsync(_environment, arguments);
-        Assert.Equal(ExitCode.Failure, code);
-        Assert.Contains(reason, error);
-    }
+    private Task RefuseAsync(string reason, params string[] arguments) =>
+        HostCommands.AssertFailureAsync(_environment, reason, arguments);
 
     private async Task<WebApplication> StartAsync()
     {

@@ -252,19 +252,10 @@ public sealed class BackupCommandTests : IDisposable
         return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync();
     }
 
-    private async Task<string> RunAsync(params string[] arguments)
-    {
-        var (code, output, error) = await HostCommands.RunAsync(_environment, arguments);
-        Assert.True(code == ExitCode.Success, error);
-        return output;
-    }
+    private Task<string> RunAsync(params string[] arguments) => HostCommands.AssertSuccessAsync(_environment, arguments);
 
-    private async Task RefuseAsync(string reason, params string[] arguments)
-    {
-        var (code, _, error) = await HostCommands.RunAsync(_environment, arguments);
-        Assert.Equal(ExitCode.Failure, code);
-        Assert.Contains(reason, error);
-    }
+    private Task RefuseAsync(string reason, params string[] arguments) =>
+        HostCommands.AssertFailureAsync(_environment, reason, arguments);
 
     private async Task<WebApplication> StartAsync()
     {

@@ -24,6 +24,23 @@ internal static class HostCommands
         return (code, output.ToString(), Regex.Replace(error.ToString(), @"^.+: \d+ MiB(, .+)?\n", "", RegexOptions.Multiline));
     }
 
+    /// <summary>Asserts that a command line succeeds, and returns its output.</summary>
+    public static async Task<string> AssertSuccessAsync(IReadOnlyDictionary<string, string> environment, string[] arguments)
+    {
+        var (code, output, error) = await RunAsync(environment, arguments);
+        Assert.True(code == ExitCode.Success, error);
+        return output;
+    }
+
+    /// <summary>Asserts that a command line fails for a reason.</summary>
+    public static async Task AssertFailureAsync(
+        IReadOnlyDictionary<string, string> environment, string reason, string[] arguments)
+    {
+        var (code, _, error) = await RunAsync(environment, arguments);
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.Contains(reason, error);
+    }
+
     /// <summary>
     /// Asserts that a command line fails with a usage error: one line with the reason and one that points to <c>--help</c>.
     /// </summary>
