@@ -22,7 +22,7 @@ public sealed class PlainHttpTests
     public async Task Command_is_refused_if_any_URL_would_expose_a_secret(string command, string token, string secret)
     {
         Dictionary<string, string> environment =
-            new() { ["RAFT_URL"] = $"http://127.0.0.1:1 {Url}", ["RAFT_HTTP_TOKEN"] = token };
+            new() { ["RAFT_URL"] = $"{Url.Replace("0.0.0.0", "127.0.0.1")} {Url}", ["RAFT_HTTP_TOKEN"] = token };
 
         var (code, _, error) = await HostCommands.RunAsync(environment, command.Split(' '));
 
