@@ -22,7 +22,9 @@ public sealed class BackupCommandTests : IDisposable
     private const string NewKey = ObjectCodecTests.NewKey;
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly Dictionary<string, string> _environment = [];
+
+    // Without credentials, the S3 client would ask the machine's metadata service for some.
+    private readonly Dictionary<string, string> _environment = new(BucketServer.Credentials);
 
     [Fact]
     public Task Backup_in_a_folder_is_written_verified_and_restored() =>
