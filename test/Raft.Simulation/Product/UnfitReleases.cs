@@ -1,4 +1,5 @@
 using Raft.Hosting.Health;
+using Raft.Tables.Keys;
 using Raft.Tables.Rows;
 using Raft.Tables.Schemas;
 using Raft.TestKit.World;
@@ -130,7 +131,7 @@ internal sealed class UnfitReleases(TypedService service)
             "a release that cannot use a row is not refused",
             voters[1],
             status => status.IsReleaseRefused
-                && status.ReleaseConflict!.Contains(service.Keys[0].Name, StringComparison.Ordinal));
+                && status.ReleaseConflict!.Contains(KeyText.FingerprintOf(service.Keys[0].Name), StringComparison.Ordinal));
 
         Cluster.Members.ForEach(Deploy);
         await RequireAsync("a bad row has made all servers unready", voters[1], IsReady);
