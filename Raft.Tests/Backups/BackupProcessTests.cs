@@ -33,7 +33,10 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
             var leader = await group.LeaderAsync();
             var follower = group.Hosts.First(host => host != leader);
 
-            var restored = follower.Run("backup", "restore", file, "--yes", "--url", follower.Options.Http.ToString());
+            string[] restore = ["backup", "restore", file, "--yes", "--url", follower.Options.Http.ToString()];
+            var identity = follower.Run(restore).Text.Split("--replace ")[1].Split(' ')[0];
+
+            var restored = follower.Run([.. restore, "--replace", identity]);
 
             Assert.True(restored.ExitCode == 0, restored.Text);
             leader.Kill();

@@ -238,7 +238,9 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         await depot.AwaitReadinessAsync();
 
         await release.RunAsync(host, "backup", "create", "ledger.raftbackup", "--group", "ledger");
-        await release.RunAsync(host, "backup", "restore", "ledger.raftbackup", "--from", "ledger", "--group", "copy", "--yes");
+        string[] replace = release == Release.Current ? ["--replace", $"{(await depot.StatusAsync("copy"))["identity"]}"] : [];
+        await release.RunAsync(
+            host, ["backup", "restore", "ledger.raftbackup", "--from", "ledger", "--group", "copy", "--yes", .. replace]);
 
         // A dry run leaves its upload beside the entities' database, until their next checkpoint.
         await release.RunAsync(host, "backup", "create", "entities.raftbackup", "--group", "entities");
