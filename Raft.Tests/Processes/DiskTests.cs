@@ -8,6 +8,7 @@ public sealed class DiskTests(ITestOutputHelper output)
     [RootFact]
     public async Task Full_disk_stops_only_its_own_server_which_recovers_when_space_is_freed()
     {
+        // With a reserve, the server would get no entries, and no write of its journal would fail.
         using var group = new HostGroup(output, static options => OnSmallDisk(options, mebibytes: 24));
         await group.StartAsync();
         var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();

@@ -199,7 +199,8 @@ internal sealed class SnapshotCoordinator(
         // After a restore, the newest snapshot has the old state and the upload. It wastes disk space, and a restart would have
         // to build both states again.
         var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex || IsDisputedStateUnsaved;
-        if (IsDueByPolicy() || ((isUrgent || IsReplayTooLong) && !IsBackingOff))
+        var mayFillDisk = state.Disk.Shortage?.FreeBytes < NextSnapshotBytes;
+        if (!mayFillDisk && (IsDueByPolicy() || ((isUrgent || IsReplayTooLong) && !IsBackingOff)))
         {
             BeginTaking();
         }

@@ -443,6 +443,13 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     private string AdviceWithoutQuorum(MemberHealth worst)
     {
+        // A voter that lags for lack of space would complete the quorum too.
+        if (Members.FirstOrDefault(static member => member is { State: MemberState.Lagging, Status.IsDiskFull: true }) is { } full
+            && worst.State == MemberState.Unreachable)
+        {
+            return $"Start {worst.Label}, or free space on the disk of {full.Label}";
+        }
+
         if (Leader is { NotServing: { } reason })
         {
             return $"The leader {Leader.ServerId} is not serving: {reason}";

@@ -57,6 +57,8 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
             return null;
         }
 
+        // A paused follower gets the entries as soon as another one stops storing them, so writes must end just as soon.
+        var isUrgent = followers.Members.Any(follower => state.Disk.IsBeingUsedUp(follower.LowDisk));
         var voters = state.Configuration.Voters;
         var withRoom = 0;
         var full = default(DiskFull);
@@ -67,7 +69,8 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
             {
                 full ??= new DiskFull(voter, disk.FreeBytes, disk.ReserveBytes);
             }
-            else if (follower is null || IsResponsive(follower))
+            else if (follower is null
+                || (isUrgent && follower.Progress is not null ? followers.IsStoring(follower) : IsResponsive(follower)))
             {
                 withRoom++;
             }

@@ -54,6 +54,11 @@ internal sealed class Followers(NodeState state, NodeOutput output, LeaderState 
     public bool HasRecentContact(ServerId server) =>
         Find(server)?.LastResponseAt is { } lastContact && state.Now - lastContact <= state.Settings.LeaderLeaseTimeout;
 
+    /// <summary>Returns whether a follower responds, accepts entries, and has not lost its journal.</summary>
+    public bool IsStoring(FollowerActors follower) =>
+        HasRecentContact(follower.Server.Id) && follower.Progress?.State == ProgressState.Replicate
+        && state.Configuration.MatchesJournal(follower.Server.Id, follower.KnownJournal);
+
     /// <summary>Describes a follower's release if it does not support the group's level; otherwise null.</summary>
     public string? FindIncompatibility(ServerId server) =>
         Find(server) is { State.SupportedLevel: var supported } follower && supported < state.Configuration.Level

@@ -20,23 +20,20 @@ internal sealed class ReplicationPauses(NodeState state, NodeOutput output, Foll
             return;
         }
 
-        var spareVoters = state.Configuration.Voters.Count(voter => followers.Find(voter) is not { } other || IsStoring(other))
-            - state.Configuration.QuorumSize;
+        var storing = state.Configuration.Voters.Count(
+            voter => followers.Find(voter) is not { } other || followers.IsStoring(other));
+        var spareVoters = storing - state.Configuration.QuorumSize;
 
         // If the majority needs one of two such followers, it keeps the one that lacks less.
         foreach (var follower in followers.Members.OrderBy(followers.MatchIndexOf))
         {
             var isVoter = state.Configuration.IsVoter(follower.Server.Id);
-            var cost = isVoter && IsStoring(follower) ? 1 : 0;
+            var cost = isVoter && followers.IsStoring(follower) ? 1 : 0;
             var pauses = LacksRoom(follower, areWritesRefused) && (!isVoter || spareVoters >= cost);
             spareVoters -= pauses ? cost : 0;
             SetPaused(follower, pauses);
         }
     }
-
-    private bool IsStoring(FollowerActors follower) =>
-        followers.HasRecentContact(follower.Server.Id) && follower.Progress?.State == ProgressState.Replicate
-        && state.Configuration.MatchesJournal(follower.Server.Id, follower.KnownJournal);
 
     // While writes are refused, the new entries are deletions. They are what frees a follower that is not far behind.
     private bool LacksRoom(FollowerActors follower, bool areWritesRefused) =>

@@ -29,6 +29,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     private bool _storesKeys;
     private bool _usesDatabase;
     private bool _isLimited;
+    private int _snapshotEntries = 10_000;
 
     [Fact]
     public async Task Full_disks_refuse_writes_but_not_removals_reads_sessions_or_membership_changes()
@@ -182,6 +183,24 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
         Assert.Equal(compacts, await IsCompactedAsync(leader));
     }
 
+    [Fact]
+    public async Task Snapshot_that_is_due_is_not_begun_on_an_almost_full_disk()
+    {
+        _snapshotEntries = 50;
+        var leader = await StartWithLogAsync();
+        await SetFreeAsync(1000, leader);
+
+        for (var removal = 0; removal < 20; removal++)
+        {
+            await Apply(leader, "remove");
+        }
+
+        await ElapseTime(TimeSpan.FromSeconds(5));
+        Assert.Equal(0, (await StatusOf(leader)).Snapshot.Index);
+        await SetFreeAsync(Plenty, leader);
+        await Eventually(async () => Assert.NotEqual(0, (await StatusOf(leader)).Snapshot.Index));
+    }
+
     [Theory]
     [InlineData(BelowEstimate)]
     [InlineData(Low)]
@@ -325,7 +344,7 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Admission = new AdmissionSettings { DiskReserve = Reserve },
-        Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}" },
+        Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", ThresholdEntries = _snapshotEntries },
     };
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied)

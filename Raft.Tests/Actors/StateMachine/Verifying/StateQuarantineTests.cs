@@ -38,10 +38,16 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
     [Fact]
     public async Task Outvoted_follower_without_room_writes_neither_state_until_space_is_freed()
     {
-        var (_, follower, _) = await StartThree();
-        FreeBytes[follower.Id] = 2;
-
+        // The disk fills up just before the repair. Earlier, the follower would not get the entries that reveal its state.
+        var (leader, follower, _) = await StartThree();
+        var isFull = new TaskCompletionSource();
+        leader.Snapshots.OnSave = _ => isFull.Task;
         await Diverge(follower);
+        await AwaitStatus(follower, static status => status.Integrity.IsIsolated);
+
+        FreeBytes[follower.Id] = 2;
+        await ElapseTime(TimeSpan.FromMilliseconds(200));
+        isFull.SetResult();
 
         await AwaitStatus(follower, static status => status.Integrity.Problem?.Contains("bytes of disk space") == true);
         Assert.Empty(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
