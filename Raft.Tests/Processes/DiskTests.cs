@@ -9,7 +9,10 @@ public sealed class DiskTests(ITestOutputHelper output)
     public async Task Full_disk_stops_only_its_own_server_which_recovers_when_space_is_freed()
     {
         // With a reserve, the server would get no entries, and no write of its journal would fail.
-        using var group = new HostGroup(output, static options => OnSmallDisk(options, mebibytes: 24));
+        using var group = new HostGroup(output, static options => OnSmallDisk(options, mebibytes: 24) with
+        {
+            Configuration = $"{options.Configuration}raft.admission.disk-reserve = 0B\n",
+        });
         await group.StartAsync();
         var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
         await using var load = new WriteLoad(group.Hosts, isHeavy: true);

@@ -78,7 +78,18 @@ public sealed record ArchiveStatus
 /// <param name="LossLogTime">The log time at which that was noticed, in milliseconds.</param>
 internal sealed record ArchiveRecord(
     string Timeline, ImmutableArray<IndexRange> Periods, ImmutableArray<string> Damaged, long ExpiredBefore, string? Loss,
-    long LossLogTime);
+    long LossLogTime)
+{
+    /// <summary>The stored sizes of the newest hours and bases. One that has changed reveals a truncated object.</summary>
+    [Key(6)] public ImmutableArray<StoredSize> Sizes { get; init; } = [];
+}
+
+/// <summary>The size of a base, or of an hour's segments, when it was last listed.</summary>
+/// <param name="Name">The base's name, or the hour's.</param>
+/// <param name="LastIndex">The last entry.</param>
+/// <param name="Segments">The number of segments; 0 for a base.</param>
+/// <param name="Bytes">The stored size.</param>
+internal sealed record StoredSize(string Name, long LastIndex, int Segments, long Bytes);
 
 /// <summary>The log indexes from one up to and including another.</summary>
 internal sealed record IndexRange(long First, long Last);

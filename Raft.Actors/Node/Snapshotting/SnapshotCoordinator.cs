@@ -199,7 +199,7 @@ internal sealed class SnapshotCoordinator(
         // After a restore, the newest snapshot has the old state and the upload. It wastes disk space, and a restart would have
         // to build both states again.
         var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex || IsDisputedStateUnsaved;
-        var mayFillDisk = state.Disk.Shortage?.FreeBytes < NextSnapshotBytes;
+        var mayFillDisk = state.Disk.Shortage?.FreeBytes < retained.Newest?.Content.Bytes && !machine.Profile.IsDurable;
         if (!mayFillDisk && (IsDueByPolicy() || ((isUrgent || IsReplayTooLong) && !IsBackingOff)))
         {
             BeginTaking();

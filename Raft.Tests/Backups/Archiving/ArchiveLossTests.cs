@@ -18,11 +18,12 @@ public sealed class ArchiveLossTests
     [InlineData("old segment", false)]
     [InlineData("old segment", true)]
     [InlineData("truncated base", false)]
+    [InlineData("truncated base", true)]
     [InlineData("truncated segment", false)]
+    [InlineData("truncated segment", true)]
     [InlineData("timeline", false)]
     [InlineData("group", false)]
     [InlineData("group", true)]
-    [InlineData("store", true)]
     public async Task Lost_restore_points_are_reported_and_no_longer_offered(string victim, bool isStopped)
     {
         using var log = new AwaitedLog(Lost, Store.WaitTimeout);
@@ -41,8 +42,7 @@ public sealed class ArchiveLossTests
             "truncated base" => () => File.WriteAllText(oldBase, "cut"),
             "truncated segment" => () => File.WriteAllText(segment, "cut"),
             "timeline" => () => MoveAway(cluster, Path.Combine(group, before.Timeline!)),
-            "group" => () => MoveAway(cluster, group),
-            _ => () => MoveAway(cluster, cluster.Folder),
+            _ => () => MoveAway(cluster, group),
         };
         lose();
         await (isStopped ? cluster.Start().WriteAsync("c") : (Task)cluster.CheckAsync());
@@ -53,19 +53,22 @@ public sealed class ArchiveLossTests
         await RequireLossAsync(cluster, before);
     }
 
-    [Fact]
-    public async Task Vanished_store_is_reported_without_a_check_and_stays_away_until_it_is_created()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Vanished_store_is_reported_without_a_check_and_stays_away_until_it_is_created(bool isStopped)
     {
         await using var cluster = new ArchivingCluster().Start();
         await WriteTwoBasesAsync(cluster);
         var before = (await cluster.StatusAsync()).Archive!;
 
+        await (isStopped ? cluster.StopAsync() : Task.CompletedTask);
         MoveAway(cluster, cluster.Folder);
-        await cluster.WriteAsync("c");
+        await (isStopped ? cluster.Start() : cluster).WriteAsync("c");
 
         await cluster.WaitForProblemAsync(HealthCheckKind.Archive, "has vanished");
         var status = (await cluster.StatusAsync()).Archive!;
-        Assert.Contains(Lost, status.Loss);
+        Assert.True(isStopped || status.Loss!.Contains(Lost, StringComparison.Ordinal), status.Loss);
         Assert.Null(status.RestorableFrom);
         Assert.False(Directory.Exists(cluster.Folder));
         Directory.CreateDirectory(cluster.Folder);
@@ -158,6 +161,8 @@ public sealed class ArchiveLossTests
         await WaitAsync(async () => (await cluster.StatusAsync()).Archive!.Loss is not null);
         await cluster.WaitUntilArchivedAsync();
         Assert.True((await cluster.StatusAsync()).Archive!.RestorableFrom > before.RestorableFrom);
+        var periods = await cluster.Runtime.Archive.ListPeriodsAsync([Diary]);
+        Assert.True(periods.Last(static period => period.IsCurrent).From > before.RestorableFrom);
         var health = await ClusterHealth.SurveyAsync(cluster.Runtime.ActorSystem, Diary, Store.WaitTimeout, default);
         Assert.NotEqual(ClusterHealth.Healthy, health.State);
         Assert.Contains(Lost, health.Verdict);

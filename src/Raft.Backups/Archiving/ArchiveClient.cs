@@ -289,15 +289,16 @@ public sealed class ArchiveClient
     private async Task<List<ArchivePeriod>> ListPeriodsAsync(ArchivedGroupReader reader, CancellationToken cancellationToken)
     {
         var listed = new List<ArchivePeriod>();
-        var own = (await reader.FindStatusAsync(cancellationToken).ConfigureAwait(false))?.Timeline;
+        var status = await reader.FindStatusAsync(cancellationToken).ConfigureAwait(false);
         foreach (var end in await reader.Group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false))
         {
             var name = end.Timeline.Name;
-            var timeline = await ArchivedTimeline.ListAsync(end.Folder, [], cancellationToken).ConfigureAwait(false);
+            var damaged = status?.Record is { } record && record.Timeline == name ? record.Damaged : [];
+            var timeline = await ArchivedTimeline.ListAsync(end.Folder, [], cancellationToken, [.. damaged]).ConfigureAwait(false);
             listed.AddRange(timeline.Periods.Select(period => new ArchivePeriod(
                 reader.Group.Name, name, period.First.Index, period.First.Time, period.Last.Index, period.Last.Time)
             {
-                IsCurrent = name == own,
+                IsCurrent = name == status?.Timeline,
                 IsOpen = end.IsOpen,
                 NewestBase = Locate(end.Folder.KeyOf(period.Bases[^1])),
             }));

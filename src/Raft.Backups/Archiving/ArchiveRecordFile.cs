@@ -28,7 +28,10 @@ internal sealed class ArchiveRecordFile(ArchivedGroup group, string directory)
             var content = _saved.Length > 0 ? JsonSerializer.Deserialize<Content>(_saved) : null;
             var isValid = content is { Record: { Timeline: not null, Periods.IsDefault: false, Damaged.IsDefault: false } }
                 && content.Record.Periods.All(static range => range is { First: >= 0 } && range.First <= range.Last)
-                && content.Record is { ExpiredBefore: >= 0, LossLogTime: >= 0 } && !content.Record.Damaged.Contains(null!);
+                && content.Record is { ExpiredBefore: >= 0, LossLogTime: >= 0 } && !content.Record.Damaged.Contains(null!)
+                && !content.Record.Sizes.IsDefault
+                && content.Record.Sizes.All(
+                    static size => size is { Name: not null, LastIndex: >= 0, Segments: >= 0, Bytes: >= 0 });
             return isValid && content!.Store == group.Store.Location ? content.Record : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or JsonException)

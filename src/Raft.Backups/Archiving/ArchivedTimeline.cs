@@ -40,11 +40,13 @@ internal sealed class ArchivedTimeline
 
     private string Name => Folder.Timeline.Name;
 
-    /// <summary>Lists a timeline, and passes its segments to some searches.</summary>
+    /// <summary>Lists a timeline without the named damaged objects, and passes its segments to some searches.</summary>
     public static async Task<ArchivedTimeline> ListAsync(
-        TimelineFolder folder, TimeSearch[] searches, CancellationToken cancellationToken)
+        TimelineFolder folder, TimeSearch[] searches, CancellationToken cancellationToken, HashSet<string>? damaged = null)
     {
+        damaged ??= [];
         var contents = await folder.ListAsync(cancellationToken).ConfigureAwait(false);
+        contents = contents with { Bases = contents.Bases.RemoveAll(stored => damaged.Contains(stored.Name)) };
         var whole = await SurveyAsync(long.MaxValue, searches).ConfigureAwait(false);
         var usable = whole.ForkIndex is { } fork ? await SurveyAsync(fork, []).ConfigureAwait(false) : whole;
         return new ArchivedTimeline(folder, contents, whole, usable);
@@ -53,8 +55,9 @@ internal sealed class ArchivedTimeline
         {
             var survey = new TimelineSurvey(contents.Bases.RemoveAll(stored => stored.Last.Index >= before));
             var start = contents.Bases.FirstOrDefault()?.Last ?? default;
-            var segments = folder.ListAheadAsync(contents, start, HoursAtOnce, cancellationToken);
-            await foreach (var segment in segments.Where(candidate => candidate.Last.Index < before).ConfigureAwait(false))
+            var segments = folder.ListAheadAsync(contents, start, HoursAtOnce, cancellationToken)
+                .Where(candidate => candidate.Last.Index < before && !damaged.Contains(candidate.Name));
+            await foreach (var segment in segments.ConfigureAwait(false))
             {
                 survey.Add(segment);
                 Array.ForEach(receivers, search => search.Add(segment));

@@ -98,6 +98,11 @@ internal sealed class LogArchiver
     public async Task RunAsync(CancellationToken stopping)
     {
         _record = RecordFile?.Load();
+        if (_record is { Periods.IsEmpty: false } or { Loss: not null })
+        {
+            _group.Store.AssumeExisted();
+        }
+
         while (!stopping.IsCancellationRequested)
         {
             var startedAt = Time.GetTimestamp();

@@ -15,11 +15,17 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
     // These bound the status, which carries the record.
     private const int MaxDamaged = 100;
     private const int MaxNamedRanges = 5;
+    private const int MaxSizes = 200;
 
     // A loss stays in the status for one base interval, but long enough for an alert.
     private static readonly TimeSpan MinReportTime = TimeSpan.FromHours(1);
 
-    private readonly SortedDictionary<string, ListedHour> _hours = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ListedHour> _hours = new(
+        inherited.Sizes.Where(static size => size.Segments > 0).DistinctBy(static size => size.Name).ToDictionary(
+            static size => size.Name,
+            static size => new ListedHour([new(size.LastIndex, size.LastIndex)], size.Segments, size.Bytes)),
+        StringComparer.Ordinal);
+
     private readonly HashSet<string> _suspects = [.. inherited.Damaged];
     private ImmutableArray<StoredBase> _bases = [];
     private string _rotation = string.Empty;
@@ -78,7 +84,15 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
             Suspect(known.Name);
         }
 
+        var sizes = Record.Sizes;
+        foreach (var stored in contents.Bases.Where(
+            stored => sizes.Any(size => size.Name == stored.Name && size.Bytes != stored.Bytes)))
+        {
+            Suspect(stored.Name);
+        }
+
         _bases = contents.Bases;
+        RecordSizes();
         foreach (var hour in _hours.Keys.Except(contents.Hours).ToList())
         {
             Observe(hour, []);
@@ -105,6 +119,8 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
         {
             _hours[hour] = listed;
         }
+
+        RecordSizes();
     }
 
     /// <summary>Returns the hours before a given one in turns, one for each call; null if there is none.</summary>
@@ -152,6 +168,15 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
         var loss = $"the log archive has lost restore points in {group.Store.Location}: {points}. 'raftctl archive list' shows "
             + "the remaining ones (docs/operations/backup.md, Lost restore points)";
         _known = _known with { Record = Record with { Loss = loss, LossLogTime = getLogTime() } };
+    }
+
+    private void RecordSizes()
+    {
+        var hours = _hours.TakeLast(MaxSizes)
+            .Select(static hour => new StoredSize(hour.Key, hour.Value.Entries[^1].Last, hour.Value.Count, hour.Value.Bytes));
+        var bases = _bases.TakeLast(MaxSizes)
+            .Select(static stored => new StoredSize(stored.Name, stored.Last.Index, 0, stored.Bytes));
+        _known = _known with { Record = Record with { Sizes = [.. hours, .. bases] } };
     }
 
     /// <summary>Sorts ranges, and joins those that overlap or touch.</summary>

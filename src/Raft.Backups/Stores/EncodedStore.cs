@@ -5,6 +5,8 @@ internal sealed class EncodedStore(IObjectStore inner, ObjectCodec codec) : IObj
 {
     public string Location => inner.Location;
 
+    public void AssumeExisted() => inner.AssumeExisted();
+
     public Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken) =>
         inner.PutAsync(key, output => codec.EncodeAsync(output, write, cancellationToken), cancellationToken);
 

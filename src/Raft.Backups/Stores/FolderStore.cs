@@ -28,6 +28,8 @@ internal sealed class FolderStore(string root) : IObjectStore
 
     public StoreThreads Threads { get; init; } = StoreThreads.OfProcess;
 
+    public void AssumeExisted() => _hasExisted = true;
+
     public async Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
     {
         var path = PathOf(key);

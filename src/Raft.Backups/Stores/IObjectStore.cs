@@ -9,6 +9,11 @@ internal interface IObjectStore : IDisposable
     /// <summary>The store's URL without any secret, for messages.</summary>
     string Location { get; }
 
+    /// <summary>Notifies the store that it has had objects, so that it is not created again if it is missing.</summary>
+    void AssumeExisted()
+    {
+    }
+
     /// <summary>
     /// Creates an object, unless it exists. It becomes visible only when it is complete and durable. After an exception of the
     /// store it may or may not exist; after an exception of <paramref name="write"/>, which propagates, nothing has changed.

@@ -188,17 +188,19 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     {
         _snapshotEntries = 50;
         var leader = await StartWithLogAsync();
+        var first = await Ask<SnapshotTaken>(leader, new TakeSnapshot());
         await SetFreeAsync(1000, leader);
 
-        for (var removal = 0; removal < 20; removal++)
+        for (var removal = 0; removal < 60; removal++)
         {
             await Apply(leader, "remove");
         }
 
-        await ElapseTime(TimeSpan.FromSeconds(5));
-        Assert.Equal(0, (await StatusOf(leader)).Snapshot.Index);
+        await ElapseTime(TimeSpan.FromMinutes(5));
+        Assert.Equal(first.Index, (await StatusOf(leader)).Snapshot.Index);
         await SetFreeAsync(Plenty, leader);
-        await Eventually(async () => Assert.NotEqual(0, (await StatusOf(leader)).Snapshot.Index));
+        await ElapseTime(TimeSpan.FromMinutes(5));
+        await Eventually(async () => Assert.NotEqual(first.Index, (await StatusOf(leader)).Snapshot.Index));
     }
 
     [Theory]
