@@ -9,6 +9,8 @@ internal sealed class BreakableStore(IObjectStore store, Func<bool> isBroken) : 
 {
     public string Location => store.Location;
 
+    public void AssumeExisted() => store.AssumeExisted();
+
     /// <summary>Receives the key of each object that is opened.</summary>
     public required Action<string> OnOpen { get; init; }
 

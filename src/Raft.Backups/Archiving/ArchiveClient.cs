@@ -294,7 +294,8 @@ public sealed class ArchiveClient
         {
             var name = end.Timeline.Name;
             var damaged = status?.Record is { } record && record.Timeline == name ? record.Damaged : [];
-            var timeline = await ArchivedTimeline.ListAsync(end.Folder, [], cancellationToken, [.. damaged]).ConfigureAwait(false);
+            var timeline = await ArchivedTimeline.ListAsync(end.Folder, [], cancellationToken, [.. damaged])
+                .ConfigureAwait(false);
             listed.AddRange(timeline.Periods.Select(period => new ArchivePeriod(
                 reader.Group.Name, name, period.First.Index, period.First.Time, period.Last.Index, period.Last.Time)
             {

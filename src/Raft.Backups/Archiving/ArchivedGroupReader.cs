@@ -116,7 +116,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         }
 
         var ends = await group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false);
-        if (target.Timeline is null && !IsServing(configuration))
+        if (target.Timeline is null && configuration.IsAwaitingRestore)
         {
             TimelineChoice.RequireOneCluster(ends);
         }

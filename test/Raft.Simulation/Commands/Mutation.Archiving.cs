@@ -33,6 +33,8 @@ internal sealed partial record Mutation
             "if (rivals is [var rival, ..])", "if (false && rivals is [var rival, ..])", "ledger,clone"),
         ForArchive("a restore chooses among several open timelines", "Backups/Archiving/TimelineChoice.cs",
             "if (open is [var only])", "if (open is [.., var only])", "archived loss"),
+        ForArchive("a restore chooses among several clusters", "Backups/Archiving/TimelineChoice.cs",
+            "end.Timeline.Group).Count() > 1", "end.Timeline.Group).Count() > 100", "archived loss"),
         ForArchive("a damaged segment is not noticed", "Backups/Archiving/TimelineCheck.cs",
             "await ReadAsync(unread, stopping).ConfigureAwait(false);", "_read = reached;", "bad bucket"),
         ForArchive("lost restore points are not reported", Inventory, "if (!lost.IsEmpty)", "if (lost.Length < 0)"),

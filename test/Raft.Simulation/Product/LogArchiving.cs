@@ -434,7 +434,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         string[] ofLoss =
         [
             "no base of it", "no base in a timeline", "can restore only up to", "several open timelines", "timelines are closed",
-            "no leader has confirmed",
+            "no leader has confirmed", "several clusters",
         ];
         var isFinal = target == ArchiveTarget.Latest && !_isRestoringLoss;
         return Mentions(ofBucket)
@@ -469,11 +469,13 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
         await Cluster.UntilAsync(() => service.Group.Leader is not null);
         await Cluster.DelayAsync(OperatorDelay);
-        var wasAmbiguous = (await ListEndsAsync()).Count(static end => end.IsOpen) > 1;
+        var ends = await ListEndsAsync();
+        var wasAmbiguous = ends.Count(static end => end.IsOpen) > 1
+            || ends.DistinctBy(static end => end.Timeline.Group).Count() > 1;
         var latest = mustWait ? await TryExportAsync(ArchiveTarget.Latest, Cluster.Bucket.Truth) : null;
         if (latest is not null && wasAmbiguous)
         {
-            Cluster.Report($"a restore has chosen among several open timelines; {service.Name}");
+            Cluster.Report($"a restore has chosen among several open timelines, or several clusters; {service.Name}");
         }
 
         foreach (var key in latest is null ? [] : service.Keys)

@@ -196,10 +196,9 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
             await Apply(leader, "remove");
         }
 
-        await ElapseTime(TimeSpan.FromMinutes(5));
+        await ElapseTime(TimeSpan.FromSeconds(5));
         Assert.Equal(first.Index, (await StatusOf(leader)).Snapshot.Index);
         await SetFreeAsync(Plenty, leader);
-        await ElapseTime(TimeSpan.FromMinutes(5));
         await Eventually(async () => Assert.NotEqual(first.Index, (await StatusOf(leader)).Snapshot.Index));
     }
 
@@ -346,7 +345,12 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     private protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
         Admission = new AdmissionSettings { DiskReserve = Reserve },
-        Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", ThresholdEntries = _snapshotEntries },
+        Snapshots = new SnapshotSettings
+        {
+            Plugin = $"test-snapshots.n{number}",
+            ThresholdEntries = _snapshotEntries,
+            Interval = TimeSpan.FromSeconds(1),
+        },
     };
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied)

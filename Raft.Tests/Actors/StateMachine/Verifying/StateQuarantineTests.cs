@@ -38,16 +38,14 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
     [Fact]
     public async Task Outvoted_follower_without_room_writes_neither_state_until_space_is_freed()
     {
-        // The disk fills up just before the repair. Earlier, the follower would not get the entries that reveal its state.
+        // The disk fills up while the follower stores the check's result. Earlier, it would not get that entry.
         var (leader, follower, _) = await StartThree();
-        var isFull = new TaskCompletionSource();
-        leader.Snapshots.OnSave = _ => isFull.Task;
+        follower.Journal.WriteTime = TimeSpan.FromMilliseconds(300);
         await Diverge(follower);
-        await AwaitStatus(follower, static status => status.Integrity.IsIsolated);
+        await AwaitStatus(leader, static status =>
+            status.Integrity.LastCheck?.Replicas.Any(static replica => replica.Outcome == ReplicaOutcome.Outvoted) == true);
 
         FreeBytes[follower.Id] = 2;
-        await ElapseTime(TimeSpan.FromMilliseconds(200));
-        isFull.SetResult();
 
         await AwaitStatus(follower, static status => status.Integrity.Problem?.Contains("bytes of disk space") == true);
         Assert.Empty(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
