@@ -38,14 +38,14 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
     [Fact]
     public async Task Outvoted_follower_without_room_writes_neither_state_until_space_is_freed()
     {
-        // The disk fills up while the follower stores the check's result. Earlier, it would not get that entry.
-        var (leader, follower, _) = await StartThree();
-        follower.Journal.WriteTime = TimeSpan.FromMilliseconds(300);
+        // A full follower gets the check's entries only while the majority needs it.
+        var (leader, follower, other) = await StartThree();
+        await StopAsync(other);
         await Diverge(follower);
-        await AwaitStatus(leader, static status =>
-            status.Integrity.LastCheck?.Replicas.Any(static replica => replica.Outcome == ReplicaOutcome.Outvoted) == true);
-
+        await AwaitStatus(follower, static status => status.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority);
         FreeBytes[follower.Id] = 2;
+
+        await Ask<Applied>(leader, new VerifyReplicas { Source = leader.Id });
 
         await AwaitStatus(follower, static status => status.Integrity.Problem?.Contains("bytes of disk space") == true);
         Assert.Empty(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
