@@ -38,14 +38,20 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
     [Fact]
     public async Task Outvoted_follower_without_room_writes_neither_state_until_space_is_freed()
     {
-        // A full follower gets the check's entries only while the majority needs it.
-        var (leader, follower, other) = await StartThree();
-        await StopAsync(other);
-        await Diverge(follower);
-        await AwaitStatus(follower, static status => status.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority);
-        FreeBytes[follower.Id] = 2;
+        // The disk fills up while the check's result is on its way. Earlier, the follower would not get that entry.
+        var (_, follower, _) = await StartThree();
+        var isFilled = false;
+        Network.Drop(message =>
+        {
+            if (!isFilled && message is AppendEntries { Entries: [.., { Kind: EntryKind.CheckResult }] })
+            {
+                (isFilled, FreeBytes[follower.Id]) = (true, 2);
+            }
 
-        await Ask<Applied>(leader, new VerifyReplicas { Source = leader.Id });
+            return false;
+        });
+
+        await Diverge(follower);
 
         await AwaitStatus(follower, static status => status.Integrity.Problem?.Contains("bytes of disk space") == true);
         Assert.Empty(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
