@@ -258,10 +258,12 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         await release.RunAsync(host, "backup", "create", recording["encrypted.raftbackup"]);
         var environment = host.Options.Environment;
         host.SetEnvironment(environment.Remove("Raft__Backup__EncryptionKey"));
-        await release.RunAsync(host, "backup", "create", recording["compressed.raftbackup"]);
+        string[] unencrypted = release == Release.Current ? ["--unencrypted"] : [];
+        await release.RunAsync(host, ["backup", "create", recording["compressed.raftbackup"], .. unencrypted]);
         host.SetEnvironment(environment);
 
         using var http = new HttpClient();
+        http.DefaultRequestHeaders.Add(Raft.AspNetCore.Endpoints.BackupEndpoints.AcceptUnencrypted, "true");
         using var plain = await http.PostAsync(new Uri(host.Options.Http, "/raft/backup"), content: null);
         await File.WriteAllBytesAsync(
             recording["plain.raftbackup"], await plain.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync());

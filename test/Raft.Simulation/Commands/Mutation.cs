@@ -503,9 +503,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "spareVoters >= cost", "spareVoters >= cost - 1"),
         new("disk reserve: a full leader stays", "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",
             "if (state.Disk.IsBeingUsedUp(state.Disk.Space) &&", "if (state.Disk.IsBeingUsedUp(null) &&"),
-        ForProduct("regression: a demotion relies on a voter that cannot get a snapshot", "Node/Leader/ConfigurationChanges.cs",
-            "!integrity.IsTrusted && followers.Find(voter)", "voter.IsNone && followers.Find(voter)")
-            with { Needs = "demote" },
         new("disk reserve refused to every command", "Node/RaftNode.Dispatch.cs",
             "_machine.OnDiskReserveRuleFound(found);", "_ = found.Rule;"),
         ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",

@@ -174,6 +174,29 @@ public sealed class LeaderComponentTests
         Assert.False(State.Configuration.Contains(Server2));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Demotion_relies_on_a_voter_behind_the_compacted_log_only_if_the_leader_can_send_a_snapshot(bool isDamaged)
+    {
+        _leader.TryHandle(Command);
+        _fixture.FlushJournal();
+        _leader.OnLogDurable(3);
+        AcknowledgeEntries(Server2);
+        _leader.CommitIfDue();
+        State.Log.CompactTo(3);
+        if (isDamaged)
+        {
+            _fixture.Integrity.OnDamaged("a row is unreadable");
+        }
+
+        _leader.TryHandle(new DemoteVoter(Server2));
+        AcknowledgeHeartbeat(Server3);
+        _leader.Changes.ResumeIfQuorumChecked();
+
+        Assert.Equal(isDamaged, State.Configuration.IsVoter(Server2));
+    }
+
     [Fact]
     public void Removal_that_waits_for_the_remaining_voters_is_not_done_when_leadership_ends()
     {
