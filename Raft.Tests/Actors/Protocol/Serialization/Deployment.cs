@@ -35,7 +35,12 @@ internal sealed class Deployment
             Snapshots = new SnapshotSettings { TrailingEntries = 0 },
             Configure = (server, environment) => environment with
             {
-                Settings = environment.Settings with { StateMachineName = "orders" },
+                // Each release has its own snapshot format, and a killed server has no copy with which to check its replay.
+                Settings = environment.Settings with
+                {
+                    StateMachineName = "orders",
+                    Integrity = environment.Settings.Integrity with { CheckReplay = false },
+                },
                 Codec = ReleaseOf(server).Codec,
                 FixedBuild = ReleaseOf(server).Build,
             },
