@@ -30,8 +30,10 @@ public sealed class BackupTests : IAsyncLifetime
         // The backup does not know this lock.
         var token = await old.TokenOfAsync("report");
         var restoredAfter = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds() * TimeSpan.MicrosecondsPerMillisecond;
-        await fresh.Runtime.GetClient(Store.Diary).ApplyAsync(new Note("stray"));
-        await fresh.Runtime.Backups.RestoreAsync(backup);
+        var diary = fresh.Runtime.GetClient(Store.Diary);
+        await diary.ApplyAsync(new Note("stray"));
+        var target = (await diary.RequestAsync<RaftStatus>(new GetStatus())).Identity;
+        await fresh.Runtime.Backups.RestoreAsync(backup, new() { TargetIdentity = $"{target}" });
 
         Assert.All(await fresh.ReadAsync(), static keys => Assert.Equal(Keys, keys));
 
