@@ -47,10 +47,11 @@ public sealed class RestoreRefusalTests
         var backup = await BackUpAsync(source);
         var first = target.GetClient("first");
         await first.ApplyAsync(new Note("own"));
+        var named = new RestoreOptions { TargetIdentity = $"{(await first.RequestAsync<RaftStatus>(new GetStatus())).Identity}" };
         foreach (var isDryRun in new[] { true, false })
         {
             var refusal = await Assert.ThrowsAsync<BackupException>(
-                () => target.Backups.RestoreAsync(new MemoryStream(backup), new() { IsDryRun = isDryRun }));
+                () => target.Backups.RestoreAsync(new MemoryStream(backup), named with { IsDryRun = isDryRun }));
 
             Assert.Contains(reason, refusal.Message);
             Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);

@@ -261,7 +261,9 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
 
         Assert.DoesNotContain("resume", await RunAsync("backup restore --group shop --yes", file), Ordinal);
         await RefuseAsync("backup restore --from shop --group copy", "raftctl outbox resume --group copy", file);
-        var restored = await RunAsync("backup restore --from shop --group copy --yes", file);
+        var target = await app.Services.GetRequiredService<RaftRuntime>().GetClient("copy")
+            .RequestAsync<RaftStatus>(new GetStatus());
+        var restored = await RunAsync($"backup restore --from shop --group copy --replace {target.Identity} --yes", file);
         Assert.Contains("timer resume --group copy", restored, Ordinal);
 
         var copy = await ListAsync("outbox list --group copy");

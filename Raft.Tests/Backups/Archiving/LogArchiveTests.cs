@@ -219,7 +219,7 @@ public sealed class LogArchiveTests
 
         await cluster.RestartAsync(losesDisks: true);
 
-        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "n0 does not archive it");
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "n0 does neither");
         await RequireRefusalAsync(cluster, Diary, new Apply(new Note("early")));
         cluster.FolderOf = null;
         await cluster.RestartAsync();
@@ -636,6 +636,6 @@ public sealed class LogArchiveTests
     private static async Task RequireRefusalAsync(ArchivingCluster cluster, string group, IRaftRequest request)
     {
         var refusal = await cluster.Runtime.GetServer(group).Ask<object>(request, Store.WaitTimeout);
-        Assert.Contains("raftctl archive", Assert.IsType<Unavailable>(refusal).Message);
+        Assert.Contains("the group is new", Assert.IsType<Unavailable>(refusal).Message);
     }
 }

@@ -98,7 +98,8 @@ public sealed class TimelineTests
             await cluster.WaitUntilArchivedAsync();
             await cluster.RestartAsync(losesDisks: true);
             await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "predecessor.");
-            await cluster.RestoreAsync(ArchiveTarget.Latest);
+            var lost = (await cluster.Runtime.Archive.ListPeriodsAsync())[^1].Timeline;
+            await cluster.RestoreAsync(ArchiveTarget.Latest with { Timeline = lost });
         }
 
         await cluster.WaitUntilArchivedAsync();
