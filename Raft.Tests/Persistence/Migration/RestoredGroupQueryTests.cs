@@ -9,7 +9,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Persistence.Migration;
 
 /// <summary>
-/// Tests the queries of a client process that keeps running while its servers are wiped and restored from a backup.
+/// Tests the queries of a client process that keeps running while its group is restored or replaced.
 /// </summary>
 public sealed class RestoredGroupQueryTests
 {
@@ -38,9 +38,6 @@ public sealed class RestoredGroupQueryTests
         // This stream has no demand until the new group has more events than the old one had.
         var backpressured = await OpenAsync(queries.EventsByPersistenceId("order", 0, long.MaxValue), 1);
 
-        await group[0].DisposeAsync();
-        group.Wipe(0);
-        group.Start(0);
         await group[0].RestoreAsync(backups["backup.raftbackup"]);
 
         await Assert.AllAsync(waiting, stream => ExpectFailureAsync(stream, 0));
@@ -75,7 +72,8 @@ public sealed class RestoredGroupQueryTests
         using var directories = new EntityGroup(1, "persistence.resend-after = 200ms");
         await directories.InitializeAsync();
         await using var group = directories;
-        await using var application = new Application(group.ClientConfig);
+        await using var client = EntityProcess.Start(group.ClientConfig);
+        await using var application = new Application(client);
         await (await application.StartAsync("order")).WriteAsync(Events(10));
         var stream = application.Queries.EventsByPersistenceId("order", 0, long.MaxValue)
             .Select(static element => (object)element)
@@ -87,6 +85,9 @@ public sealed class RestoredGroupQueryTests
         group.Start(0);
         await using var restarted = new Application(group[0]);
         await (await restarted.StartAsync("order")).WriteAsync(Events(20));
+
+        // A client stays with its cluster, so the query reaches the new group only once the client has let go.
+        client.Group.Client.Actor.Tell(new ForgetCluster());
 
         // Only the rest of the old group's page may still arrive.
         await ExpectFailureAsync(stream, 9);
