@@ -38,7 +38,7 @@ public sealed class StateQuarantineTests(ITestOutputHelper output) : IntegrityTe
     [Fact]
     public async Task Outvoted_follower_without_room_writes_neither_state_until_space_is_freed()
     {
-        // The disk fills up while the check's result is on its way. Earlier, the follower would not get that entry.
+        // The disk runs out of space while the check's result is on its way. Earlier, the follower would not get that entry.
         var (_, follower, _) = await StartThree();
         var isFilled = false;
         Network.Drop(message =>
