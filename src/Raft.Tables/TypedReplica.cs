@@ -68,7 +68,7 @@ internal sealed class TypedReplica : IReplicaLayer
     public ITimerQueue? RefreshTimers()
     {
         _timers.Refresh();
-        return _replica.Settings.Timers.Paused ? null : _timers;
+        return _replica.Settings.Timers.Paused || _typed.Rows.Header.IsPauseDue ? null : _timers;
     }
 
     public long StateBytes => _typed.Rows.Store.Bytes;
@@ -181,7 +181,7 @@ internal sealed class TypedReplica : IReplicaLayer
     private AppliedOutbox GetOutbox()
     {
         var rows = _typed.Rows;
-        var isPaused = rows.Control.Paused.HasFlag(EffectKinds.Outbox);
+        var isPaused = rows.Control.Paused.HasFlag(EffectKinds.Outbox) || rows.Header.IsPauseDue;
         return new AppliedOutbox(rows.Outbox, rows.Store, isPaused, rows.Header.LastNumber);
     }
 

@@ -47,7 +47,7 @@ internal sealed record EffectStatus
     /// <summary>The kinds of effects that are paused in the replicated state.</summary>
     public EffectKinds Paused { get; init; }
 
-    /// <summary>Whether that pause began with the restore of another group's backup.</summary>
+    /// <summary>Whether that pause began with the restore of another group's backup, or a forced recovery.</summary>
     public bool IsCopy { get; init; }
 
     public TimeSpan AgeAt(TimeSpan now) => OldestMessage is null ? TimeSpan.Zero : now - OldestSince;

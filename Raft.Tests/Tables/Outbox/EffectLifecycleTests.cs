@@ -1,3 +1,5 @@
+using Raft.Commands.Offline;
+using Raft.Simulation.Product;
 using Raft.Tables.Formats;
 using Raft.Tests.Tables.Transactions;
 
@@ -60,6 +62,28 @@ public sealed class EffectLifecycleTests
             Assert.Equal(original.Attempts[0].Id, copy.Attempts[0].Id);
             Assert.Null(copy.Problem);
         }
+    }
+
+    [Fact]
+    public void Recovered_group_sends_nothing_until_resumed_and_stays_resumed_after_a_restart()
+    {
+        var office = CreateBusy("test");
+        office.Attempts.Clear();
+        office.OnAttempt = static attempt => attempt.Succeed();
+        var survivor = office.Group.Leader;
+        office.Group.Group.Servers.ForEach(office.Group.Group.Kill);
+        var alone = new Configuration([new Server(survivor.Id, survivor.Address)]);
+        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, survivor.Disk.Audit(), alone), wallTime: TimeSpan.FromSeconds(5));
+
+        office.Group.Group.Start(survivor);
+        office.Group.Advance(seconds: 20);
+
+        Assert.Empty(office.Attempts);
+        Assert.Contains("recovered by force", office.Problem);
+        office.SetPaused(EffectKinds.All, isPaused: false);
+        Assert.Equal(["pending", "timed"], office.Tried);
+        office.Restart();
+        Assert.Null(office.Problem);
     }
 
     [Fact]

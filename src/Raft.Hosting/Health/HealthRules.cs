@@ -72,7 +72,9 @@ internal static class HealthRules
         var paused = effects.Paused;
         string?[] problems =
         [
-            effects.IsCopy ? "the data was restored from another group, which may still send the same messages" : null,
+            effects.IsCopy
+                ? "the data was restored from another group or recovered by force, and the original may send the same messages"
+                : null,
             FindPause("timers are", "timer", "raft.timers", paused.HasFlag(EffectKinds.Timers), settings.Timers.Paused)
                 ?? FindFailedTimers(effects),
             FindPause("the outbox is", "outbox", "raft.outbox", paused.HasFlag(EffectKinds.Outbox), settings.Outbox.Paused)

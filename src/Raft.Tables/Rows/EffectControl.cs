@@ -7,7 +7,7 @@ namespace Raft.Tables.Rows;
 /// </summary>
 /// <param name="Origin">Identifies the group that owns the state; null before its first command.</param>
 /// <param name="Paused">What waits for an operator to resume it.</param>
-/// <param name="IsCopy">Whether that pause began with the restore of another group's backup.</param>
+/// <param name="IsCopy">Whether that pause began with the restore of another group's backup, or a forced recovery.</param>
 /// <param name="RestoredUpTo">The transaction number up to which timers come from a backup.</param>
 internal readonly record struct EffectControl(string? Origin, EffectKinds Paused, bool IsCopy, long RestoredUpTo)
 {

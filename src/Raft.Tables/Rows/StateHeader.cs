@@ -8,6 +8,9 @@ namespace Raft.Tables.Rows;
 /// <param name="DueEpoch">The epoch that the application has yet to see; null if there is none.</param>
 internal readonly record struct StateHeader(bool IsInitialized, long LastNumber, Epoch? DueEpoch)
 {
+    /// <summary>Whether the pause that follows a forced recovery is yet to be logged. Timers and messages wait for it.</summary>
+    public bool IsPauseDue => DueEpoch is { Cause: EpochCause.Recovery };
+
     public static StateHeader Read(IRowReader rows) =>
         rows.Seek(RowKeys.Header, SeekMode.At) is { } row ? Decode(row) : default;
 

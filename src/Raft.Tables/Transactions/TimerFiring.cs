@@ -38,7 +38,8 @@ internal sealed class TimerFiring : TransactionBody
 
         var timer = TimerRows.ReadTimer(row);
         var now = timer.IsWallClock ? input.ReachedTime : input.LogTime;
-        var isHeld = timer.Record.IsParked || EffectControl.Read(input.Rows).Paused.HasFlag(EffectKinds.Timers);
+        var isHeld = timer.Record.IsParked || EffectControl.Read(input.Rows).Paused.HasFlag(EffectKinds.Timers)
+            || StateHeader.Read(input.Rows).IsPauseDue;
         return timer.Id == id && timer.Due <= now && !isHeld ? timer : null;
     }
 

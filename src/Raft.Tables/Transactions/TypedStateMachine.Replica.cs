@@ -141,7 +141,7 @@ public abstract partial class TypedStateMachine
             Rows.RecordedVersion = level.Version;
         }
 
-        if (IsEpochDue || (!level.HasConflict && Rows.RecordedVersion != level.Version))
+        if (IsEpochDue || (!level.HasConflict && (Rows.Header.IsPauseDue || Rows.RecordedVersion != level.Version)))
         {
             return new Apply(EffectFormat.WriteMaintenance(isBackfill: false));
         }
@@ -311,6 +311,12 @@ public abstract partial class TypedStateMachine
         if (EffectControl.Read(transaction) is { Origin: null } control)
         {
             transaction.Write((control with { Origin = $"{input.Outbox?.Group}-{epoch.Revision}" }).ToRow());
+        }
+
+        // The lost majority may have sent the same messages, and the recovery may be a rehearsal beside the original.
+        if (header.IsPauseDue)
+        {
+            transaction.Write((EffectControl.Read(transaction) with { Paused = EffectKinds.All, IsCopy = true }).ToRow());
         }
 
         OnEpochStarted(epoch);
