@@ -124,7 +124,8 @@ internal static class GroupInit
         }
     }
 
-    private static async Task<RaftStatus?> AskAsync(RaftClient client, string address, CancellationToken cancellationToken)
+    /// <summary>Returns the status of the server at an address, whatever its cluster; null if it does not respond.</summary>
+    public static async Task<RaftStatus?> AskAsync(RaftClient client, string address, CancellationToken cancellationToken)
     {
         try
         {

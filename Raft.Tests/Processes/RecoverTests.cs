@@ -67,6 +67,27 @@ public sealed class RecoverTests(ITestOutputHelper output)
         Assert.Equal(6, after.GetProperty("configurations").GetArrayLength());
     }
 
+    [Fact]
+    public async Task Recovery_is_refused_while_the_former_members_have_a_leader_or_a_quorum()
+    {
+        using var group = new HostGroup(output, size: 3, members: 3);
+        await group.StartAsync();
+        var (stopped, second, third) = (group["n1"], group["n2"], group["n3"]);
+        string[] recover = ["offline", "recover", "--servers", Server(group, stopped), "--yes"];
+        await group.ConvergedAsync((await stopped.Client.PutAsync("before", "all")).Index, "", [.. group.Hosts]);
+        await stopped.TerminateAsync();
+        await group.LeaderAsync(second, third);
+        var meanwhile = await second.Client.PutAsync("meanwhile", "two");
+
+        Assert.Contains("its former members have a leader", Run(group, stopped, 1, recover), StringComparison.Ordinal);
+        third.Kill();
+        Assert.Matches("have a leader|has a quorum with n2", Run(group, stopped, 1, recover));
+
+        stopped.Start();
+        var state = await group.ConvergedAsync(meanwhile.Index, "", stopped, second);
+        Assert.Contains("meanwhile", state.Keys.Keys);
+    }
+
     private static string Server(HostGroup group, HostProcess host)
     {
         var address = group.AddressOf(host);

@@ -33,11 +33,16 @@ internal static class RecoverCommand
         var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
         var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
         var allGroups = new Option<bool>("--all-groups") { Description = "Recover every group in the data directory" };
+        var force = new Option<bool>("--force") { Description = "Count a former member as lost if it listens but is silent" };
+        var requestedAt = new Option<DateTimeOffset?>("--requested-at")
+        {
+            Description = "For a script that recovers at a server's start: when the operator asked for it",
+        };
         var yes = CommandHelpers.Yes();
         var command = new CliCommand(
             "recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
         {
-            servers, peers, allGroups, yes,
+            servers, peers, allGroups, force, requestedAt, yes,
         };
         return StoppedServerCommand.Create(command, environment, async (parsed, config) =>
         {
@@ -56,15 +61,23 @@ internal static class RecoverCommand
             }
 
             var groups = parsed.GetValue(allGroups) ? StoppedServerCommand.AllGroups(config) : [config];
-            return await RunAsync(groups, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
+
+            // Plan for all groups first, so that a refusal leaves every one unchanged.
+            var plans = Array.ConvertAll(groups, group => Plan(group, next, parsed.GetValue(requestedAt), parsed.Output()));
+            foreach (var (group, plan) in groups.Zip(plans))
+            {
+                var name = StoppedServerCommand.Group(group);
+                var members = new FormerMembers(group, name, plan, parsed.Output()) { IgnoresSilent = parsed.GetValue(force) };
+                Refuse(name, await members.FindObjectionAsync(TimeProvider.System));
+            }
+
+            return await RunAsync(groups, plans, parsed.GetValue(yes), parsed.Output(), parsed.Error());
         });
     }
 
     private static async Task<int> RunAsync(
-        Config[] groups, Configuration next, bool isConfirmed, TextWriter output, TextWriter error)
+        Config[] groups, RecoveryPlan[] plans, bool isConfirmed, TextWriter output, TextWriter error)
     {
-        // Plan for all groups first, so that a refusal leaves every one unchanged.
-        var plans = Array.ConvertAll(groups, group => Plan(group, next, output));
         if (!isConfirmed)
         {
             await output.WriteLineAsync(Warning);
@@ -79,10 +92,21 @@ internal static class RecoverCommand
         }
 
         await output.WriteLineAsync($"done; you may start {plans[0].Server} now");
+        await output.WriteLineAsync(
+            "A group with timers or an outbox starts paused. Once the lost servers are gone for good, run 'raftctl timer resume' "
+            + "and 'raftctl outbox resume'");
         return ExitCode.Success;
     }
 
-    private static RecoveryPlan Plan(Config group, Configuration next, TextWriter output)
+    private static void Refuse(string group, string? objection)
+    {
+        if (objection is not null)
+        {
+            throw new RecoveryRefusedException($"group {group} was not recovered, because {objection}");
+        }
+    }
+
+    private static RecoveryPlan Plan(Config group, Configuration next, DateTimeOffset? requestedAt, TextWriter output)
     {
         using var server = StoppedServerCommand.Open(group);
         var report = server.Read();
@@ -90,6 +114,11 @@ internal static class RecoverCommand
         if (server.FindSnapshotDamage(report) is { } damage)
         {
             throw new RecoveryRefusedException(damage);
+        }
+
+        if (requestedAt is { } time)
+        {
+            Refuse(server.Group, RecoveryObjections.FindOutdatedRequest(report, time, TimeProvider.System.GetUtcNow()));
         }
 
         output.WriteLine(FormatPlan(server, report, plan));

@@ -68,7 +68,7 @@ internal static class StoppedServerCommand
             .WithFallback(config)
             .WithFallback($"raft.groups {{ {HoconText.Quote(group)} {{}} }}");
 
-    private static string Group(Config config) => config.GetString("raft.group", string.Empty);
+    public static string Group(Config config) => config.GetString("raft.group", string.Empty);
 
     private static ServerId Server(Config config)
     {
@@ -82,5 +82,6 @@ internal static class StoppedServerCommand
 
     // The other keys may belong to a package that only the application has.
     private static bool IsNeeded(string key) =>
-        key.ToUpperInvariant().Split(':') is ["RAFT", "SERVERID" or "GROUP" or "GROUPS" or "STORAGE" or "TLS" or "HOCON", ..];
+        key.ToUpperInvariant().Split(':') is
+            ["RAFT", "SERVERID" or "ADDRESS" or "LISTEN" or "GROUP" or "GROUPS" or "STORAGE" or "TLS" or "HOCON", ..];
 }

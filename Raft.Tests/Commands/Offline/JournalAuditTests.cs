@@ -15,7 +15,10 @@ public sealed class JournalAuditTests
 
     internal static Configuration Configuration(params string[] servers) =>
         new([.. servers.Select(
-            static (id, number) => new Server(new ServerId(id), $"akka.tcp://raft@127.0.0.1:{4053 + number}"))]);
+            static (id, number) => new Server(new ServerId(id), AddressOf(number)))]);
+
+    // A forced recovery connects to the other servers, and nothing can listen on port 0.
+    private static string AddressOf(int number) => $"akka.tcp://raft@127.0.0.{number + 1}:{(number == 0 ? 4053 : 0)}";
 
     internal static JournalReport Audit(params IEnumerable<IJournalEvent> events) => Audit(Rows(events));
 

@@ -60,12 +60,11 @@ spec:
               chmod +x /tools/raftctl
               if [ -e /data/recover ]; then
                 groups=$(cat /data/recover)
-                recent=$(find /data/recover -mmin -15)
+                requested=$(date -u -r /data/recover +%FT%T.%3NZ)
                 rm /data/recover
-                [ -n "$recent" ] || { echo "Ignored /data/recover, because it is older than 15 minutes."; exit 0; }
-                recover="/tools/raftctl offline recover --servers $Raft__ServerId@$Raft__Address --yes"
-                for group in $groups; do Raft__Group=$group $recover; done
-                [ -n "$groups" ] || $recover --all-groups
+                recover="/tools/raftctl offline recover --servers $Raft__ServerId@$Raft__Address --requested-at $requested --yes"
+                for group in $groups; do Raft__Group=$group $recover || echo "Starting $group as it is."; done
+                [ -n "$groups" ] || $recover --all-groups || echo "Starting the server as it is."
               fi
           env: &environment
             {{- /* An override keeps its position, because later variables refer to earlier ones. */}}
@@ -88,6 +87,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: certificates, mountPath: /certificates, readOnly: true }
             - { name: tools, mountPath: /tools }
             - { name: tmp, mountPath: /tmp }
       containers:
