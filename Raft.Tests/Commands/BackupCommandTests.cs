@@ -54,6 +54,44 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Restore_is_undone_by_the_command_that_it_prints_until_an_erasure()
+    {
+        var file = _directory["monday.raftbackup"];
+        await using var server = await StartAsync();
+        await NotesOf(server).SetAsync("order", "monday");
+        await RunAsync("backup", "create", file);
+        await NotesOf(server).SetAsync("order", "tuesday");
+
+        var (_, output, _) = await HostCommands.RunAsync(_environment, "backup", "restore", file, "--yes");
+        Assert.Equal("monday", (await NotesOf(server).GetAsync("order"))?.Value);
+        var saved = output.Split("  raftctl backup restore ")[1].Split(" --yes")[0].Trim('"');
+        await RunAsync("backup", "restore", saved, "--yes");
+        Assert.Equal("tuesday", (await NotesOf(server).GetAsync("order"))?.Value);
+
+        await RunAsync("replica", "erase");
+        Assert.False(File.Exists(saved));
+    }
+
+    [Fact]
+    public async Task Restore_that_cannot_save_the_state_changes_nothing_unless_told_to_give_it_up()
+    {
+        var file = _directory["monday.raftbackup"];
+        await using var server = await StartAsync();
+        await NotesOf(server).SetAsync("order", "monday");
+        await RunAsync("backup", "create", file);
+        await NotesOf(server).SetAsync("order", "tuesday");
+        foreach (var directory in Directory.GetDirectories(_directory["data"]).SelectMany(Directory.GetDirectories))
+        {
+            await File.WriteAllTextAsync(Path.Combine(directory, "quarantine"), "no directory");
+        }
+
+        await RefuseAsync("add --no-save", "backup", "restore", file, "--yes");
+        Assert.Equal("tuesday", (await NotesOf(server).GetAsync("order"))?.Value);
+        await RunAsync("backup", "restore", file, "--yes", "--no-save");
+        Assert.Equal("monday", (await NotesOf(server).GetAsync("order"))?.Value);
+    }
+
+    [Fact]
     public async Task Backup_of_another_cluster_replaces_data_only_if_the_target_is_named()
     {
         var file = _directory["staging.raftbackup"];

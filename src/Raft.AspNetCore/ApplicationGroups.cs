@@ -7,6 +7,7 @@ using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
+using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Hosting.Health;
@@ -208,10 +209,12 @@ internal sealed class ApplicationGroups
     /// <summary>Creates a client for the builder's groups, and for those that were started without the builder.</summary>
     private BackupClient CreateBackupClient(RaftRuntime? runtime)
     {
-        var others = StartedWithout(runtime).Select(static group =>
+        var codec = runtime?.Archive.Codec ?? ObjectCodec.Unencrypted;
+        var others = StartedWithout(runtime).Select(group =>
             new GroupBackup(group.Server.System, group.Server.Settings.Group, () => group.Client.Value)
             {
                 IsTyped = group.IsTyped,
+                Replaced = new ReplacedStates(group.Server.System, group.Server.Settings.Group, codec, TimeProvider.System),
             });
         return new BackupClient([.. runtime?.Backups.Groups ?? [], .. others]);
     }

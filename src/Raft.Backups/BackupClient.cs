@@ -100,8 +100,9 @@ public sealed class BackupClient
     }
 
     /// <summary>
-    /// Verifies a backup, then replaces the state of the groups of the same names with it. <b>Their current state is lost.</b>
-    /// No group changes until the servers have shown that they can read and hold the states of all.
+    /// Verifies a backup, then replaces the state of the groups of the same names with it. No group changes until the servers
+    /// have shown that they can read and hold the states of all, and the current states are saved in this process's data
+    /// directory (<see cref="BackupGroup.Replaced"/>).
     /// Keep clients away until the call returns, and repeat it after an interruption.
     /// </summary>
     /// <param name="backup">A seekable stream, positioned at the start of the backup. It is read more than once.</param>
@@ -199,6 +200,13 @@ public sealed class BackupClient
             .ConfigureAwait(false);
         await RunStepAsync(plans[^1].Group, RaftOutcome.NotDone, () => backup.ReadToManifestAsync(cancellationToken))
             .ConfigureAwait(false);
+        if (options is { IsDryRun: false, SavesReplacedState: true })
+        {
+            var restoredBytes = plans.Sum(static plan => plan.Group.Part.Bytes);
+            await ForEachAsync(RaftOutcome.NotDone, plan => run.RenewDuringAsync(SaveReplacedAsync(plan, run, restoredBytes)))
+                .ConfigureAwait(false);
+        }
+
         await ForEachAsync(RaftOutcome.NotDone, static plan => plan.Upload.RenewAsync()).ConfigureAwait(false);
         if (!options.IsDryRun)
         {
@@ -211,14 +219,14 @@ public sealed class BackupClient
                 : Task.CompletedTask).ConfigureAwait(false);
         }
 
-        return manifest with { Groups = [.. plans.Select(static planned => planned.Group)] };
+        return manifest with { Groups = [.. plans.Select(static plan => plan.Group with { Replaced = plan.Replaced })] };
 
         async Task ForEachAsync(RaftOutcome outcome, Func<RestorePlan, Task> step)
         {
             foreach (var plan in plans)
             {
                 run.Activity = outcome == RaftOutcome.NotDone ? $"preparing {plan.Group.Name}" : $"restoring {plan.Group.Name}";
-                await RunStepAsync(plan.Group, outcome, () => step(plan)).ConfigureAwait(false);
+                await RunStepAsync(plan.Group, outcome, () => step(plan), plans).ConfigureAwait(false);
             }
         }
     }
@@ -314,7 +322,8 @@ public sealed class BackupClient
         return [selected[0] with { Name = target }];
     }
 
-    private static async Task RunStepAsync(BackupGroup group, RaftOutcome outcome, Func<Task> step)
+    private static async Task RunStepAsync(
+        BackupGroup group, RaftOutcome outcome, Func<Task> step, List<RestorePlan>? plans = null)
     {
         try
         {
@@ -338,8 +347,41 @@ public sealed class BackupClient
                     "The restore is incomplete: keep clients away, remove that cause, and run it again",
                 _ => "The restore is incomplete: keep clients away, and run it again",
             };
+
+            // A repeated restore saves states that this one has already replaced.
+            var saved = plans?.Select(static plan => plan.Replaced?.Path).OfType<string>().ToList();
+            if (outcome != RaftOutcome.NotDone && saved is [_, ..])
+            {
+                consequence += $". The states from before are in {string.Join(" and ", saved)}";
+            }
+
             throw new BackupException(
                 $"failed to restore group '{group.Name}': {reason.TrimEnd('.')}. {consequence}", outcome, failure);
+        }
+    }
+
+    private async Task SaveReplacedAsync(RestorePlan plan, RestoreRun run, long restoredBytes)
+    {
+        if (!plan.ReplacesData || plan.Target.Replaced is not { } states)
+        {
+            return;
+        }
+
+        var options = new BackupOptions { Groups = [plan.Target.Name], RetryTimeout = run.Options.RetryTimeout };
+        run.Report($"saving the current state of {plan.Target.Name}");
+        try
+        {
+            await RequireClustersProtectionAsync(options, run.CancellationToken).ConfigureAwait(false);
+            plan.Replaced = await states.SaveAsync(backup => WriteAsync(backup, options, run.CancellationToken), restoredBytes)
+                .ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is BackupException or IOException or UnauthorizedAccessException)
+        {
+            var reason = failure is BackupException { InnerException: { } cause } ? cause.Message : failure.Message;
+            throw new BackupException(
+                $"its current state cannot be saved ({reason.TrimEnd('.')}). Fix that, or add --no-save to give that state up "
+                + $"({nameof(RestoreOptions.SavesReplacedState)} = false in code)",
+                cause: failure);
         }
     }
 
@@ -372,7 +414,7 @@ public sealed class BackupClient
         {
             throw new BackupException(
                 $"group '{foreign.Group.Name}' has data, and the backup is from another cluster or group. Check that the URL "
-                + $"names the cluster that you mean. To destroy that data, add --replace {foreign.Configuration.Identity} "
+                + $"names the cluster that you mean. To replace that data, add --replace {foreign.Configuration.Identity} "
                 + $"({nameof(RestoreOptions.TargetIdentity)} in code). Nothing was changed");
         }
 
@@ -382,6 +424,10 @@ public sealed class BackupClient
     /// <summary>One group of a backup, the group that it replaces, that group's configuration, and the upload to it.</summary>
     private sealed record RestorePlan(BackupGroup Group, GroupBackup Target, Configuration Configuration, GroupRestore Upload)
     {
-        public bool ReplacesOtherData => Group.IsForeign && Upload.ReplacesData && !Configuration.IsAwaitingRestore;
+        public bool ReplacesData => Upload.ReplacesData && !Configuration.IsAwaitingRestore;
+
+        public bool ReplacesOtherData => Group.IsForeign && ReplacesData;
+
+        public ReplacedState? Replaced { get; set; }
     }
 }

@@ -33,6 +33,12 @@ public sealed record BackupGroup(string Name, BackupPart Part)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsPausedAsCopy { get; init; }
 
+    /// <summary>
+    /// In the result of a restore, the backup of the state that it has replaced. It is null if the group had no data, or if
+    /// <see cref="RestoreOptions.SavesReplacedState"/> is off.
+    /// </summary>
+    public ReplacedState? Replaced { get; init; }
+
     /// <summary>The state machine's name: <c>raft.state-machine.name</c>, or else the name of its class.</summary>
     public string StateMachine { get; init; } = string.Empty;
 
@@ -53,6 +59,11 @@ public sealed record BackupGroup(string Name, BackupPart Part)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal bool IsForWaitingGroup { get; init; }
 }
+
+/// <summary>A backup of the state that a restore has replaced. Restore it to undo that restore.</summary>
+/// <param name="Path">The file's full path, on the machine whose process ran the restore.</param>
+/// <param name="Server">The ID of that process's server; null if the process is only a client.</param>
+public sealed record ReplacedState(string Path, string? Server);
 
 /// <summary>A point-in-time copy of a group's state.</summary>
 /// <param name="Number">The part's number in the backup, which also counts the parts of failed attempts.</param>

@@ -39,6 +39,12 @@ public sealed record RestoreOptions : BackupOptions
     /// </summary>
     public string? TargetIdentity { get; init; }
 
+    /// <summary>
+    /// Whether the restore first saves the state that it replaces, and changes nothing if that fails; true by default. See
+    /// <see cref="BackupGroup.Replaced"/>.
+    /// </summary>
+    public bool SavesReplacedState { get; init; } = true;
+
     /// <summary>Whether to upload and check everything, and then discard it; false by default.</summary>
     public bool IsDryRun { get; init; }
 }

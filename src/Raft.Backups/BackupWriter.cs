@@ -5,7 +5,7 @@ using Raft.Backups.Stores;
 namespace Raft.Backups;
 
 /// <summary>Writes the records of a backup to a stream. See <see cref="BackupRecords"/>.</summary>
-internal sealed class BackupWriter(Stream output)
+internal sealed class BackupWriter(Stream output, Action? requireRoom = null)
 {
     private const int BufferBytes = 256 * 1024;
 
@@ -18,8 +18,13 @@ internal sealed class BackupWriter(Stream output)
     public long Bytes { get; private set; }
 
     /// <summary>Writes an encoded backup to a new file, which gets its name only when it is complete and durable.</summary>
+    /// <param name="path">The file's path.</param>
+    /// <param name="codec">Encodes the backup.</param>
+    /// <param name="write">Writes the records.</param>
+    /// <param name="requireRoom">Runs before each write, and throws if the disk must not get fuller.</param>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
-    public static async Task<T> WriteFileAsync<T>(string path, ObjectCodec codec, Func<BackupWriter, Task<T>> write)
+    public static async Task<T> WriteFileAsync<T>(
+        string path, ObjectCodec codec, Func<BackupWriter, Task<T>> write, Action? requireRoom = null)
     {
         if (await FileThreads.RunAsync(() => File.Exists(path), discard: null, CancellationToken.None).ConfigureAwait(false))
         {
@@ -38,7 +43,7 @@ internal sealed class BackupWriter(Stream output)
 
         Task EncodeAsync(Stream file) => codec.EncodeAsync(
             file,
-            async content => result = await write(new BackupWriter(content)).ConfigureAwait(false),
+            async content => result = await write(new BackupWriter(content, requireRoom)).ConfigureAwait(false),
             CancellationToken.None);
     }
 
@@ -51,6 +56,7 @@ internal sealed class BackupWriter(Stream output)
             return;
         }
 
+        requireRoom?.Invoke();
         var bytes = _records.Take();
         await output.WriteAsync(bytes, cancellationToken).ConfigureAwait(false);
         await output.FlushAsync(cancellationToken).ConfigureAwait(false);

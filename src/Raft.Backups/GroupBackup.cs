@@ -19,6 +19,9 @@ internal sealed class GroupBackup(ActorSystem system, string name, Func<RaftClie
     /// <summary>Reads <see cref="BackupPart.LastOffset"/> from a snapshot's first block; null without entities.</summary>
     public Func<ReadOnlyMemory<byte>, long>? ReadLastOffset { get; init; }
 
+    /// <summary>Keeps the states that restores replace; null for a group that has no files, as in a test.</summary>
+    public IReplacedStates? Replaced { get; init; }
+
     /// <summary>Returns the group's identity, from any of its servers.</summary>
     /// <exception cref="RaftRequestException">No server responded that knows it.</exception>
     public async Task<string> GetIdentityAsync(CancellationToken cancellationToken) =>

@@ -33,6 +33,9 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     /// <summary>Returns a reader that reports progress, and keeps the uploads of earlier groups from expiring.</summary>
     public BackupReader Read(Stream backup) => new(backup) { OnRecord = OnRecordAsync };
 
+    /// <summary>Reports a step that follows the uploads.</summary>
+    public void Report(string activity) => options.Progress?.Report(new BackupProgress(activity, (long)_totalBytes, 1));
+
     /// <summary>Checks what the manifest alone can show, and returns the upload, which has not begun.</summary>
     /// <param name="source">The backup's group.</param>
     /// <param name="client">The client of the group whose state is replaced.</param>
@@ -68,13 +71,14 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         }
 
         // Trying a state on disk can take longer than an upload may be idle.
-        await RenewDuringAsync(upload.PrepareAsync(), except: null).ConfigureAwait(false);
+        await RenewDuringAsync(upload.PrepareAsync()).ConfigureAwait(false);
     }
 
     /// <summary>Replaces a group's state. That can take minutes, in which an erasure must not take the others for idle.</summary>
     public Task CompleteAsync(GroupRestore upload, bool isForeign) => RenewDuringAsync(upload.CompleteAsync(isForeign), upload);
 
-    private async Task RenewDuringAsync(Task step, GroupRestore? except)
+    /// <summary>Keeps the uploads from expiring while a long step runs.</summary>
+    public async Task RenewDuringAsync(Task step, GroupRestore? except = null)
     {
         while (await Task.WhenAny(step, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != step)
         {

@@ -113,7 +113,11 @@ internal sealed class ArchiveCommands(ServerOptions options)
     {
         var yes = CommandHelpers.Yes();
         var replace = BackupCommands.Replace();
-        var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment") { replace, yes });
+        var noSave = BackupCommands.NoSave();
+        var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment")
+        {
+            replace, noSave, yes,
+        });
         return restore.WithAction(async parsed =>
         {
             if (!parsed.GetValue(yes))
@@ -121,7 +125,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
                 return await PreviewAsync(parsed, TargetOf(parsed));
             }
 
-            var query = TargetOf(parsed, replaced: parsed.GetValue(replace));
+            var query = TargetOf(parsed, replaced: parsed.GetValue(replace), saves: !parsed.GetValue(noSave));
             var restored = await BackupCommands.RestoreFromArchiveAsync(options, parsed, $"/archive/restore{query}");
             await BackupCommands.PrintRestoredAsync(options, parsed, restored, "the replayed archive: restored");
             await NameOmittedAsync(parsed, restored.Groups.Select(static group => group.Name));
@@ -185,7 +189,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         return command;
     }
 
-    private string TargetOf(ParseResult parsed, bool requiresTarget = true, string? replaced = null)
+    private string TargetOf(ParseResult parsed, bool requiresTarget = true, string? replaced = null, bool saves = true)
     {
         var time = ParseTime(_time.Name, parsed.GetValue(_time));
         var index = parsed.GetValue(_index);
@@ -197,7 +201,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         }
 
         return QueryOf(
-            parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)), ("replace", replaced));
+            parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)), ("replace", replaced),
+            ("no-save", saves ? null : "true"));
     }
 
     private string[] GroupsOf(ParseResult parsed) => BackupCommands.TargetsOf(options.UrlsOf(parsed), parsed.All(_groups));

@@ -12,7 +12,7 @@ namespace Raft.Commands;
 /// <summary>The commands below <c>backup</c>, and <c>replica erase</c>.</summary>
 internal static class BackupCommands
 {
-    public const string WouldReplace = "would replace these groups, and their current state would be lost";
+    public const string WouldReplace = "would replace the current state of these groups";
     public const string StaleWarning = "stale: it may lack acknowledged writes";
 
     private const int MaxBackupAttempts = 4;
@@ -59,7 +59,11 @@ internal static class BackupCommands
             return await PrintAsync(options, parsed, manifest, $"{heading}; {(codec.Encrypts ? "encrypted" : "not encrypted")}");
         });
         var replace = Replace();
-        var restore = new CliCommand("restore", "Replace the cluster's state with a backup's") { groups, from, replace, yes };
+        var noSave = NoSave();
+        var restore = new CliCommand("restore", "Replace the cluster's state with a backup's")
+        {
+            groups, from, replace, noSave, yes,
+        };
         files.WithBackup(restore, async (parsed, file) =>
         {
             options.RequireEncryptionOfData(parsed);
@@ -69,6 +73,7 @@ internal static class BackupCommands
                 IsDryRun = !parsed.GetValue(yes),
                 SourceGroup = parsed.GetValue(from),
                 TargetIdentity = parsed.GetValue(replace),
+                SavesReplacedState = !parsed.GetValue(noSave),
             };
             var codec = files.CodecOf(parsed);
             await using var stored = await BackupFiles.OpenSeekableAsync(file, parsed);
@@ -84,6 +89,8 @@ internal static class BackupCommands
     public static Option<string?> Replace() => CommandHelpers.NonEmpty<string?>(
         "--replace", "The identity of the group whose data another cluster's may replace");
 
+    public static Option<bool> NoSave() => new("--no-save") { Description = "Keep no copy of the state that is replaced" };
+
     /// <summary>Verifies a backup, restores it through a server, prints the outcome and returns the exit code.</summary>
     /// <param name="options">The options that name the servers.</param>
     /// <param name="parsed">The command line.</param>
@@ -97,7 +104,7 @@ internal static class BackupCommands
         var isDryRun = restoring.IsDryRun;
         var query = Query(
             [.. restoring.Groups], ("dry-run", isDryRun ? "true" : null), ("from", restoring.SourceGroup),
-            ("replace", restoring.TargetIdentity));
+            ("replace", restoring.TargetIdentity), ("no-save", restoring.SavesReplacedState ? null : "true"));
         var backup = await ProgressBar.RunAsync(parsed, "verifying", report => VerifiedBackup.VerifyAsync(
             codec, stored, restoring.SourceGroups, default, pass => new ProgressStream(pass, pass.Length, report)));
         using var servers = options.ServersOf(parsed);
@@ -142,7 +149,7 @@ internal static class BackupCommands
     public static async Task PrintRestoredAsync(ServerOptions options, ParseResult parsed, BackupManifest result, string heading)
     {
         await PrintAsync(options, parsed, result, heading);
-        foreach (var advice in AdviceOnEntities(result))
+        foreach (var advice in AdviceOnEntities(result).Concat(result.Groups.SelectMany(AdviceOnUndo)))
         {
             await (parsed.GetValue(options.AsJson) ? parsed.Error() : parsed.Output()).WriteLineAsync(advice);
         }
@@ -214,6 +221,15 @@ internal static class BackupCommands
             $"A projection whose offset is above {group.Part.LastOffset} has seen events that are gone. Its query fails until "
                 + "you rebuild it.",
         ]);
+
+    private static string[] AdviceOnUndo(BackupGroup group) => group.Replaced is var (path, server)
+        ?
+        [
+            $"The replaced state of {group.Name} is saved on {(server is null ? "the contacted client" : $"server {server}")}. "
+                + "To get it back, run this there:",
+            $"  raftctl backup restore {(path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path)} --yes",
+        ]
+        : [];
 
     private static IEnumerable<string> WarningsOf(BackupGroup group)
     {

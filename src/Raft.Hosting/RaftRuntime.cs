@@ -270,6 +270,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         IsTyped = () => group.IsTyped,
         ReadLastOffset = group.ReadLastOffset,
+        Replaced = new ReplacedStates(ActorSystem, group.Name, Settings.BackupCodec, TimeProvider.System),
     };
 
     private async Task StopOnceAsync(bool releasesLocks)

@@ -133,7 +133,7 @@ internal static class ArchiveEndpoints
     /// </summary>
     private static async Task RestoreAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
-        target.AllowOnly("groups", "time", "index", "timeline", "replace");
+        target.AllowOnly("groups", "time", "index", "timeline", "replace", "no-save");
         var moment = MomentOf(target);
         context.Response.ContentType = "application/octet-stream";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
@@ -144,6 +144,7 @@ internal static class ArchiveEndpoints
             Groups = GroupsOf(target),
             Progress = progress,
             TargetIdentity = TextOf(target, "replace"),
+            SavesReplacedState = !BackupEndpoints.IsSet(target, "no-save"),
         };
         var aborted = context.RequestAborted;
         var restoring = Task.Run(() => archive.RestoreAsync(moment, options, aborted), CancellationToken.None);

@@ -40,10 +40,18 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         }
     }
 
+    /// <exception cref="RequestRefusedException">The parameter is no boolean.</exception>
+    public static bool IsSet(RequestTarget target, string name) => target.Parameter(name) switch
+    {
+        null or "false" => false,
+        "" or "true" => true,
+        var other => throw Refused($"{name}={other}: must be true or false"),
+    };
+
     private async Task InitializeAsync(HttpContext context)
     {
         var target = Allow(context, "groups", "force", "ignore-archive");
-        var options = new InitOptions { Force = IsSet("force"), IgnoreArchive = IsSet("ignore-archive") };
+        var options = new InitOptions { Force = IsSet(target, "force"), IgnoreArchive = IsSet(target, "ignore-archive") };
         try
         {
             var groups = client.Select(new BackupOptions { Groups = target.Parameter("groups")?.Split(',') ?? [] });
@@ -63,13 +71,6 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
             };
             await JsonResponse.ErrorAsync(context, status, reason, failure.Outcome);
         }
-
-        bool IsSet(string name) => target.Parameter(name) switch
-        {
-            null or "false" => false,
-            "" or "true" => true,
-            var other => throw Refused($"{name}={other}: must be true or false"),
-        };
     }
 
     private async Task CancelRestoreAsync(HttpContext context)
@@ -117,6 +118,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         SourceGroup = target.Parameter("from"),
         TargetIdentity = target.Parameter("replace"),
         IsDryRun = target.Parameter("dry-run") is not null,
+        SavesReplacedState = !IsSet(target, "no-save"),
     };
 
     private async Task WriteAsync(HttpContext context)
@@ -150,7 +152,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {
-        var options = RestoreOptionsOf(Allow(context, "groups", "from", "replace", "dry-run"));
+        var options = RestoreOptionsOf(Allow(context, "groups", "from", "replace", "dry-run", "no-save"));
         context.Features.Get<RequestMemory>()?.Reserve(settings.ReadAheadBytes);
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {

@@ -48,14 +48,19 @@ internal sealed class RestoreRequests(
 
     private bool IsUnused()
     {
-        var index = state.Log.BaseIndex + 1;
+        if (state.Log.BaseIndex > 0)
+        {
+            return false;
+        }
+
+        var index = 1L;
         while (index <= state.Log.LastIndex
             && state.Log.SlotAt(index).Kind is not (EntryKind.Command or EntryKind.Transaction or EntryKind.CompleteRestore))
         {
             index++;
         }
 
-        return state.Log.BaseIndex == 0 && index > state.Log.LastIndex;
+        return index > state.Log.LastIndex;
     }
 
     /// <summary>Validates and proposes one step of a restore.</summary>
