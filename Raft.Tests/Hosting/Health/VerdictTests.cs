@@ -18,6 +18,24 @@ public sealed class VerdictTests
     }
 
     [Fact]
+    public async Task Survey_by_a_silent_server_does_not_take_another_cluster_for_its_own()
+    {
+        Server[] members = [.. Enumerable.Range(1, 3).Select(static n => new Server(new($"n{n}"), $"akka.tcp://raft@n{n}:1"))];
+        Dictionary<string, RaftStatus> statuses = new()
+        {
+            [members[1].Address] = Statuses.Of("n2", RaftRole.Leader, 9, [members[1]]) with { Identity = new(2) },
+            [members[2].Address] = Statuses.Of("n3", RaftRole.PreCandidate, 2, members) with { Identity = new(1) },
+        };
+
+        var health = await GroupHealth.SurveyAsync(
+            "a", members[0].Address, [.. members.Select(static member => member.Address)],
+            address => Task.FromResult(statuses.GetValueOrDefault(address)), static _ => Task.CompletedTask);
+
+        Assert.Equal(-1, health.Tolerance);
+        Assert.Contains($"another cluster responds at {members[1].Address}", health.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Election_advises_to_wait_and_needs_every_running_voter()
     {
         var health = Survivors("a", 5, 5, 5);

@@ -114,6 +114,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         }
     }
 
+    private string? DisputeWarning => Dispute is { } dispute
+        ? $"Do not empty or replace a server, because it may have the only right state: {dispute.Summary}"
+        : null;
+
     private IEnumerable<MemberHealth> HealthyFollowers => Members.Where(static member => member.State == MemberState.Follower);
 
     /// <summary>Whether the followers could replace the leader if only their links were known to work.</summary>
@@ -184,8 +188,10 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             if (ForeignAddress is not null)
             {
                 return $"a server of another cluster responds at {ForeignAddress}, so the member with that address is missing. "
-                    + "Give the member another address, or remove it. If that cluster has replaced this one, stop this server, "
-                    + "and start it with an empty directory";
+                    + (DisputeWarning is { } warning
+                        ? $"Give the member another address. {warning}"
+                        : "Give the member another address, or remove it. If that cluster has replaced this one, stop this "
+                            + "server, and start it with an empty directory");
             }
 
             if (Leader is { Configuration.IsAwaitingRestore: true })
@@ -265,7 +271,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             var responses = await Task.WhenAll(next.Select(askAsync));
             next.Zip(responses).ToList().ForEach(pair => statuses[pair.First] = pair.Second);
             var own = statuses.GetValueOrDefault(self);
-            var foreign = statuses.Where(pair => AreOfDifferentGroups(own, pair.Value)).Select(static pair => pair.Key).ToList();
+            var identity = ChooseIdentity(self, own, statuses.Values);
+            var foreign = statuses.Where(pair => pair.Value is { Identity.IsNone: false } status && status.Identity != identity)
+                .Select(static pair => pair.Key).ToList();
             var ofOwnGroup = statuses.Keys.Except(foreign).Select(address => statuses[address]).OfType<RaftStatus>();
             var health = Of(name, [.. ofOwnGroup]) with { ForeignAddress = foreign.FirstOrDefault() };
             var known = health.Members.IsEmpty ? contacts : health.Members.Select(static member => member.Server.Address);
@@ -338,8 +346,16 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         bool Reaches(MemberHealth from, MemberHealth to) => !doubtsOf(from.Status!).Contains(to.Server.Id);
     }
 
-    private static bool AreOfDifferentGroups(RaftStatus? first, RaftStatus? second) =>
-        first is { Identity.IsNone: false } && second is { Identity.IsNone: false } && first.Identity != second.Identity;
+    /// <summary>Returns the asking server's group. If that server is silent or empty, it is the one that lists it.</summary>
+    private static GroupIdentity ChooseIdentity(string self, RaftStatus? own, IEnumerable<RaftStatus?> statuses) => statuses
+        .OfType<RaftStatus>()
+        .Where(static status => !status.Identity.IsNone)
+        .GroupBy(static status => status.Identity)
+        .OrderByDescending(group => group.Key == own?.Identity)
+        .ThenByDescending(group => group.Any(status => status.Configuration.Servers.Any(server => server.Address == self)))
+        .ThenByDescending(static group => group.Count())
+        .Select(static group => group.Key)
+        .FirstOrDefault();
 
     private static RaftStatus? Newest(IEnumerable<RaftStatus> statuses) =>
         statuses.MaxBy(static status => (status.LastLogTerm, status.LastLogIndex));
@@ -426,13 +442,12 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     private string Advise(MemberHealth worst)
     {
-        if (Dispute is not { } dispute)
+        if (DisputeWarning is not { } warning)
         {
             return Tolerance < 0 ? AdviceWithoutQuorum(worst) : AdviceFor(worst);
         }
 
         // A replica that lags is not caught up during a dispute, because that would overwrite what may be the right state.
-        var warning = $"Do not empty or replace a server, because it may have the only right state: {dispute.Summary}";
         if (Leader is null)
         {
             return $"{AdviceWithoutQuorum(worst)}. {warning}";

@@ -73,6 +73,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>Crashes an incarnation in the middle of a message handler.</summary>
     public required Action<Incarnation> Crash { get; init; }
 
+    /// <summary>The servers of other groups that get the peer messages of these while they are down.</summary>
+    public Dictionary<ServerId, SimulatedServer> StandIns { get; } = [];
+
     public long Delivered { get; private set; }
 
     /// <summary>
@@ -238,6 +241,13 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         IActorRef sender,
         bool isClientTraffic)
     {
+        // A stand-in runs no discovery.
+        if (!to.IsUp && StandIns.TryGetValue(to.Id, out var standIn)
+            && envelope.Read() is not (DescribeServer or DiscoveryVoteRequest))
+        {
+            to = standIn;
+        }
+
         if (to.Incarnation is not { IsAlive: true } incarnation || (target is not null && target.Incarnation != incarnation)
             || IsLostInCut(from, to, isClientTraffic)
             || DeferIfFrozen(incarnation, () => Deliver(from, senderIncarnation, to, target, envelope, sender, isClientTraffic)))

@@ -493,6 +493,11 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("init: a client moves to another cluster", "Client/KnownServers.cs",
             "(_hasLocalServerHadData || !_isProvisional)", "(_hasLocalServerHadData || (_isProvisional && _term < 0))")
             with { Needs = "new group" },
+        ForProduct("init: a client follows the leader at a member's address", "Client/KnownServers.cs",
+            "!Identity.IsNone && (_hasLocalServerHadData ||", "Identity.IsNone && (_hasLocalServerHadData ||")
+            with { Needs = "stranger" },
+        ForPackage("restore: only another cluster's backup saves the replaced state", "Backups/BackupClient.cs",
+            "if (!plan.ReplacesData ||", "if (!plan.ReplacesOtherData ||") with { Needs = "saved,backup,restore" },
         new("writes admitted into the disk reserve", "Node/Leader/Proposals/ProposalValidator.cs",
             "return GetDiskRejection(proposal);", "return GetDiskRejection(proposal) as InvalidRequest;"),
         new("follower does not report its low disk", "Node/Follower/HeartbeatHandler.cs",
@@ -553,7 +558,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("deployment: a promotion is not recorded", "Node/Membership/ConfigurationRules.cs",
             "next.AwaitsPromotion || promotes", "next.AwaitsPromotion"),
         ForPackage("deployment: the verdict hides a dispute", "Hosting/Health/GroupHealth.cs",
-            "if (Dispute is not { } dispute)", "if (Dispute is not { Index: < 0 } dispute)") with { Needs = "divergence" },
+            "if (DisputeWarning is not { } warning)", "if (DisputeWarning is not { Length: 0 } warning)")
+            with { Needs = "divergence" },
         ForProduct("deployment: a first start advises a forced recovery", "Discovery/LostMajority.cs",
             " && !configuration.MatchesJournal(server.Id, server.Journal)", " && status.Term > 1")
             with { Needs = "slow start,discovery" },

@@ -47,6 +47,9 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
     /// <summary>Whether the servers begin with the previous release of the library (<see cref="LibraryUpgrade"/>).</summary>
     public bool IsUpgraded { get; init; }
 
+    /// <summary>Whether the operator lets a restore save the state that it replaces, or passes <c>--no-save</c>.</summary>
+    public bool SavesReplacedStates { get; init; }
+
     /// <summary>The entries of <see cref="OptionNames"/> that apply to this plan.</summary>
     public IEnumerable<string> Options => new[]
     {
@@ -59,10 +62,11 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
         Features.Count == 1 ? "single" : null,
         IsPipelined ? "pipelined" : null,
         IsUpgraded ? "upgraded" : null,
+        SavesReplacedStates ? "saved" : null,
     }.OfType<string>();
 
     public static ImmutableArray<string> OptionNames { get; } =
-        ["list", "discovery", "large", "leases", "wide", "archive", "races", "single", "pipelined", "upgraded"];
+        ["list", "discovery", "large", "leases", "wide", "archive", "races", "single", "pipelined", "upgraded", "saved"];
 
     public static ImmutableArray<string> FeatureNames { get; } =
         ["ledger", "durable", "dictionary", "locks", "entities", "typed"];
@@ -118,6 +122,7 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
             StagesRaces = SeededRandom.Stream(seed, "races").Chance(0.1),
             IsPipelined = isPipelined,
             IsUpgraded = SeededRandom.Stream(seed, "library").Chance(0.1),
+            SavesReplacedStates = SeededRandom.Stream(seed, "replaced states").Chance(0.3),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),
             WatchBytes = random.Pick(1000, 5000, 4 << 20),

@@ -19,6 +19,9 @@ internal sealed class EffectOperator(TypedService service)
     private int _openResumes;
     private bool _isBusy;
 
+    // The term of the last forced recovery, and the effects that no request may have resumed since.
+    private (long Term, EffectKinds Paused) _recovery;
+
     public HashSet<string> DroppedTimers { get; } = [];
 
     public HashSet<(string Kind, long Write)> DroppedMessages { get; } = [];
@@ -42,6 +45,12 @@ internal sealed class EffectOperator(TypedService service)
             }
         }
     }
+
+    public void OnRecovered(long term) => _recovery = (term, _openResumes == 0 ? EffectKinds.All : EffectKinds.None);
+
+    /// <summary>Returns whether a replica is in a recovered history whose pause has not been ended.</summary>
+    public bool IsPausedByRecovery(Replica replica, EffectKinds kind) =>
+        _recovery.Paused.HasFlag(kind) && replica.Node?.Term >= _recovery.Term;
 
     public static Task<object?> PauseAsync(Replica leader, EffectKinds kinds) =>
         SendAsync(leader, EffectChangeFormat.WritePause(kinds, isPaused: true));
@@ -81,6 +90,7 @@ internal sealed class EffectOperator(TypedService service)
         {
             Cluster.Coverage.Count(rows.Control.IsCopy ? "copy resumed" : "effects resumed", $"{kind} of {service.Keys[0].Name}");
             Resumed.Add((service.Deployment, kind));
+            _recovery.Paused &= ~kind;
             _openResumes++;
             Cluster.Spawn(() => ResumeAsync(leader, kind));
         }

@@ -33,6 +33,7 @@ internal sealed class EffectRules(TypedService service)
     {
         var isCopy = _origins[write] != service.Deployment;
         Require(!isCopy || service.Operator.Resumed.Contains((service.Deployment, kind)), $"a copy acted unasked; {kind} {name}");
+        Require(!service.Operator.IsPausedByRecovery(replica, kind), $"a recovered group acted unasked; {kind} {name}");
         if (replica.Server.IsUp)
         {
             service.Poison?.OnHandling(replica, kind, name);

@@ -24,13 +24,15 @@ internal static class RecoveryActions
         async Task ReplaceAsync()
         {
             var rewind = BeginRewind(service, key => backup.Lists[key]);
-            var outcome = await TryRestoreAsync(service, backup, new RestoreOptions());
+            var replaced = run.Cluster.Plan.SavesReplacedStates ? new CheckedReplacedState(service, rewind) : null;
+            var outcome = await TryRestoreAsync(service, backup, new RestoreOptions(), replaced);
             if (outcome == RaftOutcome.NotDone)
             {
                 service.Rewinds.Remove(rewind);
                 return;
             }
 
+            replaced?.OnMayBeReplaced();
             if (outcome == RaftOutcome.Unknown)
             {
                 await RepeatRestoreAsync(service, backup, new RestoreOptions());
@@ -236,8 +238,10 @@ internal static class RecoveryActions
         var alone = new Configuration([new Server(survivor.Id, process.Address)]);
         var journal = survivor.Disk.Audit();
         var wallTime = survivor.Cluster.Now + survivor.Cluster.Clocks.OffsetOf(survivor.Id);
-        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, journal, alone), wallTime);
+        var plan = RecoveryPlan.Create(survivor.Id, journal, alone);
+        survivor.Disk.Recover(plan, wallTime);
         survivor.Group.OnRecovered(journal.LastTerm, journal.LastIndex);
+        (survivor.Group.Service as TypedService)?.Operator.OnRecovered(plan.Term);
         process.StartProcess();
     }
 
@@ -249,12 +253,14 @@ internal static class RecoveryActions
         }
     }
 
-    private static async Task<RaftOutcome> TryRestoreAsync(Service service, BackupFile backup, RestoreOptions options)
+    private static async Task<RaftOutcome> TryRestoreAsync(
+        Service service, BackupFile backup, RestoreOptions options, IReplacedStates? replaced = null)
     {
         // The backup says that it is unconfirmed, and the operator takes it anyway.
         backup.Divergences.ForEach(static divergence => divergence.IsAccepted = true);
         service.Archiving?.AllowOpening();
-        var client = new BackupClient(service.Cluster.Services.Select(static one => one.Backup));
+        var client = new BackupClient(service.Cluster.Services.Select(one =>
+            new GroupBackup(one.Cluster.World.System, one.Name, () => one.Admin) { Replaced = replaced }));
         try
         {
             using var stream = new MemoryStream(backup.Bytes);

@@ -11,6 +11,7 @@ internal sealed class SimulatedHosts
 {
     private readonly Dictionary<Incarnation, SimulatedServer> _nodes = [];
     private readonly List<(ServerId From, ServerId To)> _cuts = [];
+    private readonly Dictionary<ServerId, SimulatedHosts> _borrowers = [];
     private int _disks;
 
     /// <summary>Creates the processes with empty disks, but does not start them.</summary>
@@ -134,6 +135,21 @@ internal sealed class SimulatedHosts
         && configuration.Servers.All(member => !member.AwaitsPromotion
             && (member.Journal.IsNone || ServerOf(member.Id).Disk.Durable.Journal == member.Journal));
 
+    /// <summary>Leads a server's address to another group's server of that ID while it is down; null ends that.</summary>
+    public void Lend(ServerId id, SimulatedHosts? borrower)
+    {
+        if (borrower is null)
+        {
+            _borrowers.Remove(id);
+            Network.StandIns.Remove(id);
+        }
+        else
+        {
+            _borrowers[id] = borrower;
+            Network.StandIns[id] = borrower.ServerOf(id);
+        }
+    }
+
     /// <summary>Returns the reference by which a server, or a client if it is none, reaches a replica.</summary>
     public CallbackActorRef Connect(ServerId from, string address)
     {
@@ -141,6 +157,12 @@ internal sealed class SimulatedHosts
         var path = new RootActorPath(to.AkkaAddress);
         return new CallbackActorRef(World, path, (request, sender) =>
         {
+            if (!to.IsUp && _borrowers.TryGetValue(to.Id, out var borrower))
+            {
+                borrower.Connect(from, address).Tell(request, sender);
+                return;
+            }
+
             var replyTo = new ClientRef(World, Network, "client", response =>
             {
                 if (!Network.IsCut(to.Id, from))

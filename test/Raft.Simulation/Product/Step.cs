@@ -63,6 +63,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("volumes return", IsFault: false, PodActions.ReturnVolumesAsync),
         new("demote", IsFault: false, PodActions.DemoteAsync),
         new("remove", IsFault: false, PodActions.RemoveAsync),
+        new("stranger", IsFault: true, Stranger.TakeAddressAsync),
     ];
 
     // These may lose the state that records an epoch. The next one then begins at the clock, which must not have gone back
@@ -98,6 +99,11 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
             if (name is "bad bucket" or "archive restore" or "archived loss" or "clone" or "rollback" or "skip")
             {
                 isDrawn = isArchived && random.Chance(0.6);
+            }
+
+            if (name == "stranger")
+            {
+                isDrawn &= ClusterPlan.Draw(seed) is { Discovery: null } plan && plan.Features.Contains("ledger");
             }
 
             if (name == "upgrade")
