@@ -85,9 +85,7 @@ public sealed class AkkaTimeoutTests
     [Trait("Category", LongTest.Category)]
     [InlineData(null)]
     [InlineData(Sharding)]
-    [InlineData(Queue)]
     [InlineData(Recovery)]
-    [InlineData("akka.reliable-delivery.sharding.producer-controller.durable-queue.request-timeout")]
     [InlineData("akka.reliable-delivery.sharding.producer-controller.internal-ask-timeout")]
     [InlineData("akka.cluster.sharding.handoff-timeout")]
     public async Task Too_short_timeout_logs_a_warning_at_startup(string? key)

@@ -28,6 +28,8 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
         raft.persistence { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s }
         """;
 
+    private const string QueueTimeout = "akka.reliable-delivery.producer-controller.durable-queue.request-timeout = 90s";
+
     private readonly TemporaryDirectory _directory = new();
     private readonly EntityProcess[] _servers;
     private readonly string _settings;
@@ -79,7 +81,7 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         Array.ForEach([.. Enumerable.Range(0, _servers.Length)], Start);
-        Application = new Application(this[0]);
+        Application = new Application(this[0], QueueTimeout);
         await this[0].Group.ReadAsync<EntityStatistics>(new ReadStatistics());
     }
 

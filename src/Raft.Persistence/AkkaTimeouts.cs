@@ -46,19 +46,45 @@ internal static class AkkaTimeouts
             select $"{timeout.Key} = {(long)raised.TotalMilliseconds}ms");
     }
 
-    /// <summary>Logs a warning for each Akka timeout that does not exceed the journal's own timeouts.</summary>
+    /// <summary>
+    /// Logs a warning for each Akka timeout that does not exceed the journal's own timeouts. The durable queue's are left to
+    /// <see cref="FindQueueProblem"/>.
+    /// </summary>
     public static void WarnIfTooShort(ActorSystem application, EntitySettings settings)
     {
-        var config = application.Settings.Config;
         var needed = NeededBy(settings);
-        foreach (var (key, _, consequence) in All)
+        foreach (var (key, timeout, consequence) in FindTooShort(application.Settings.Config, needed))
         {
-            if (Read(config, key) is { } timeout && timeout != Timeout.InfiniteTimeSpan && timeout <= needed)
+            if (consequence != QueueConsequence)
             {
                 Logging.GetLogger(application, typeof(RaftPersistence)).Warning(
                     "{Setting} is {Timeout} s, but the journal waits up to {JournalTimeout} s for an election. In a longer "
                     + "pause {Consequence}. Set it to {Recommended} s or more",
                     key, timeout.TotalSeconds, needed.TotalSeconds, consequence, (needed + Margin).TotalSeconds);
+            }
+        }
+    }
+
+    /// <summary>Describes a timeout with which a durable queue would lose messages; null if there is none.</summary>
+    public static string? FindQueueProblem(Config config, EntitySettings settings)
+    {
+        var needed = NeededBy(settings);
+        return FindTooShort(config, needed)
+            .Where(static found => found.Consequence == QueueConsequence)
+            .Select(found => FormattableString.Invariant(
+                $"{found.Key} is {found.Timeout.TotalSeconds} s, but the journal waits up to {needed.TotalSeconds} s")
+                + $" for an election. In a longer pause {QueueConsequence}. "
+                + FormattableString.Invariant($"Set it to {(needed + Margin).TotalSeconds} s or more."))
+            .FirstOrDefault();
+    }
+
+    private static IEnumerable<(string Key, TimeSpan Timeout, string Consequence)> FindTooShort(Config config, TimeSpan needed)
+    {
+        foreach (var (key, _, consequence) in All)
+        {
+            if (Read(config, key) is { } timeout && timeout != Timeout.InfiniteTimeSpan && timeout <= needed)
+            {
+                yield return (key, timeout, consequence);
             }
         }
     }

@@ -24,11 +24,13 @@ internal sealed class RaftJournal : WriteJournalBase
     private readonly EntityPayloadSerializer _payloads;
     private readonly Func<IPersistentRepresentation, EventData> _encode;
     private readonly EventStream? _eventStream;
+    private readonly string? _queueProblem;
 
     public RaftJournal(Config config)
     {
         var system = Context.System;
         _payloads = new EntityPayloadSerializer(system, config, _group.Metrics);
+        _queueProblem = AkkaTimeouts.FindQueueProblem(system.Settings.Config, _group.Settings);
         AdapterBindings.Check(config);
         var adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(Self.Path.Name);
         _encode = written =>
@@ -96,6 +98,8 @@ internal sealed class RaftJournal : WriteJournalBase
         var startedAt = _group.Now;
         try
         {
+            UnsafeEntities.Check(actor, _queueProblem);
+
             // Wait for the previous incarnation's writes. If one were applied after the read, the group would refuse the new
             // incarnation's first write.
             await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
