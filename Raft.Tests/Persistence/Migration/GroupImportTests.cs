@@ -24,6 +24,17 @@ public sealed class GroupImportTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Trait("Category", LongTest.Category)]
+    public async Task Source_without_entities_is_refused_and_leaves_the_target_ready_for_the_right_one()
+    {
+        var refused = await Assert.ThrowsAsync<RaftPersistenceException>(() => CopyAsync());
+        Assert.Contains("has no entities", refused.Message, StringComparison.Ordinal);
+
+        await (await _source.Application.StartAsync("late")).WriteAsync("event");
+        Assert.Equal(1, (await CopyAsync()).Copied);
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Entities_are_copied_from_another_group_without_the_applications_serializers()
     {
         var source = _source.Application;

@@ -88,12 +88,13 @@ internal sealed class ImportRun
             var count = _tracker.Done - before;
             if (count == 0)
             {
-                _logger.Warning("Import found no entities in {Source}; check that it is the right one", source.Reader.Name);
+                throw new RaftPersistenceException(
+                    $"The source {source.Reader.Name} has no entities, so the application would start without its data. Nothing "
+                    + $"was copied. Check that it names the right database, and its {nameof(ImportSource)}.Where. If it is "
+                    + "meant to be empty, leave it out of the import.");
             }
-            else
-            {
-                _logger.Info("Import found {Count} entities in {Source}", count, source.Reader.Name);
-            }
+
+            _logger.Info("Import found {Count} entities in {Source}", count, source.Reader.Name);
         }
 
         foreach (var source in _sources)
