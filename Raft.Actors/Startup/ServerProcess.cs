@@ -29,6 +29,11 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
 
     public LogCache LogCache { get; } = new();
 
+    /// <summary>Returns whether a host is this machine's loopback, as that of a trial is. No host counts as loopback.</summary>
+    public static bool IsLoopback(string? host) =>
+        host is null || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));
+
     /// <summary>Returns the result of a group's last discovery round, or null.</summary>
     public DiscoveryReport? ReportOf(string group) => _reports.GetValueOrDefault(group);
 
@@ -64,10 +69,6 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
         return (node, supervisor =>
             CreateDiscovery(settings, supervisor, resolver, cluster) with { Report = found => _reports[settings.Group] = found });
     }
-
-    private static bool IsLoopback(string? host) =>
-        host is null || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
-        || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));
 
     private InitRule AddInitRule(RaftSettings settings, StorageLocation storage)
     {

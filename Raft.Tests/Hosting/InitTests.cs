@@ -76,6 +76,31 @@ public sealed class InitTests : IDisposable
         Assert.True(await WaitsAsync(RuntimeOf(next), "apart"));
     }
 
+    [Fact]
+    public async Task Renamed_group_is_refused_until_the_data_under_its_old_name_is_moved_away()
+    {
+        await using (var app = await StartAsync("Production", ["kept", "stock"]))
+        {
+            await RuntimeOf(app).InitializeAsync(Forced);
+            await app.StopAsync();
+        }
+
+        var refused = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAsync("Production", ["kept", "shelves"]));
+        Assert.Contains("'shelves'", refused.Message, StringComparison.Ordinal);
+        Assert.Contains(_directory["stock", "n1"], refused.Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(_directory["shelves"]));
+
+        // A release that only removes a group starts.
+        await using (var app = await StartAsync("Production", ["kept"]))
+        {
+            await app.StopAsync();
+        }
+
+        Directory.Move(_directory["stock", "n1"], _directory["stock", "retired"]);
+        await using var next = await StartAsync("Production", ["kept", "shelves"]);
+        Assert.False(await WaitsAsync(RuntimeOf(next), "shelves"));
+    }
+
     [Theory]
     [InlineData(null, false, false, false, null)]
     [InlineData("memory", false, false, true, typeof(ConfigurationRefused))]

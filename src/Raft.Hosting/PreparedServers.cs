@@ -28,7 +28,11 @@ internal sealed class PreparedServers : IDisposable
         _servers = settings.IsClientOnly
             ? []
             : [.. settings.Builder.Groups.Select(group => group.Prepare(settings))];
-        _storage = settings.IsClientOnly ? null : RaftStorage.Open(settings.Config);
+        if (!settings.IsClientOnly)
+        {
+            RenamedGroups.Check(settings);
+            _storage = RaftStorage.Open(settings.Config);
+        }
     }
 
     /// <summary>Starts the servers in a dedicated actor system. If that fails, nothing is left running.</summary>
