@@ -23,7 +23,7 @@ internal sealed class TableWriteCommands(ServerOptions options)
     {
         var value = new Argument<string>("value") { Description = "The whole row, as JSON" };
         var version = CommandHelpers.Number(
-            "--row-version", "The value's version in a history or an export. Default: the latest", 0, int.MaxValue);
+            "--row-version", "The value's version, as in a history or an export. A migrated table needs it", 0, int.MaxValue);
         var put = new CliCommand("put", "Add or replace a row")
         {
             _table, _key, value, version, _expect, _dryRun, _keepUnknown,

@@ -152,11 +152,25 @@ public sealed class GeneratedServiceTests
     {
         var group = new ScriptedGroup(1, static () => new Cents());
         group.Advance(seconds: 10);
-        RowEdit[] edits = [new("State", "1", "5"u8.ToArray()) { Version = 0 }, new("State", "2", "700"u8.ToArray())];
+        RowEdit[] edits =
+            [new("State", "1", "5"u8.ToArray()) { Version = 0 }, new("State", "2", "700"u8.ToArray()) { Version = 1 }];
 
         Assert.IsType<Applied>(group.Ask(new Apply(RowEditFormat.Write(edits, RowEditOptions.None))));
 
         Assert.Equal([500L, 700L], group.Get<Cents, long[]>(static cents => [.. cents.Data.Values]));
+    }
+
+    [Fact]
+    public void Row_without_a_version_is_refused_once_its_table_has_a_migration()
+    {
+        var group = new ScriptedGroup(1, static () => new Cents());
+        group.Advance(seconds: 10);
+
+        var response = group.Ask(new Apply(RowEditFormat.Write([new("State", "1", "5"u8.ToArray())], RowEditOptions.None)));
+
+        Assert.Matches("--row-version.* 1 ", Assert.IsType<InvalidRequest>(response).Reason);
+        Assert.Empty(group.Get<Cents, long[]>(static cents => [.. cents.Data.Values]));
+        Assert.IsType<Applied>(group.Ask(new Apply(RowEditFormat.Write([new("State", "1", default)], RowEditOptions.None))));
     }
 
     private static string Show(IEnumerable<KeyValuePair<int, Crate>> rows) => string.Join('\n', rows);

@@ -97,7 +97,15 @@ internal sealed class RowImport(OpenTransaction open) : LibraryCommand(open)
     /// <summary>Returns the row to store, in the version in which the group writes rows now.</summary>
     private RowValue Convert(RowType type, RowEdit edit)
     {
-        var given = new RowValue(edit.Version ?? type.LatestVersion, [], edit.Json);
+        // A migration may change only the meaning of a value, as from euros to cents, so the JSON does not show its version.
+        if (edit.Version is null && type.LatestVersion > 0)
+        {
+            throw new NotSupportedException(
+                $"'{edit.Table}' has a migration, so the value needs a version (--row-version, or \"version\" in a line): the "
+                + $"one that its history or export shows, or {type.LatestVersion} for the latest type");
+        }
+
+        var given = new RowValue(edit.Version ?? 0, [], edit.Json);
         var codec = type.CodecOf(given);
         var decoded = codec.ReadInput(edit.Json.Span);
         var rewritten = codec.Write(decoded);
