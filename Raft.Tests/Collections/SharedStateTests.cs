@@ -153,6 +153,27 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     }
 
     [Fact]
+    public async Task Setting_that_differs_from_another_only_in_case_is_refused_unless_it_replaces_that_one()
+    {
+        var settings = group[0].GetRequiredKeyedService<IReplicatedDictionary<string, string>>("settings");
+        await settings.SetAsync("Mail:Host", "old");
+        Func<Task>[] writes =
+        [
+            () => settings.SetAsync("mail:host", "new"),
+            () => settings.TryAddAsync("mail:host", "new"),
+            () => settings.AddOrUpdateAsync("mail:host", "new", static host => host),
+            () => settings.TryCommitAsync(static change => change.Set("mail:host", "new")),
+            () => settings.TryCommitAsync(static change => change.Set("Mail:Port", "1").Set("mail:port", "2")),
+        ];
+
+        await Assert.AllAsync(writes, static async write => Assert.Contains(
+            "only in case", (await Assert.ThrowsAsync<RaftRequestException>(write)).Message, StringComparison.Ordinal));
+        Assert.Null(await settings.GetAsync("mail:host"));
+        await settings.SetAsync("Mail:Host", "newer");
+        Assert.True(await settings.TryCommitAsync(static change => change.Remove("Mail:Host").Set("mail:host", "newest")));
+    }
+
+    [Fact]
     public async Task Every_process_unprotects_data_from_the_others_until_the_keys_are_revoked()
     {
         var protectors = Enumerable.Range(0, 3).Select(server => group[server].GetDataProtector("cookies")).ToArray();

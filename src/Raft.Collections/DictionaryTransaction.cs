@@ -20,12 +20,17 @@ public sealed class DictionaryTransaction<TKey, TValue>
     private readonly DictionaryFormat<TKey, TValue> _format;
     private readonly OrderedDictionary<TKey, KeyValueCommand> _commands = [];
     private readonly List<(TKey Key, long? Version)> _changed = [];
-    private bool _setsValue;
+    private readonly List<TKey> _setKeys = [];
+    private readonly List<TKey> _removedKeys = [];
 
     internal DictionaryTransaction(DictionaryFormat<TKey, TValue> format) => _format = format;
 
     /// <summary>The keys whose values the transaction may rewrite or move, with their expected versions.</summary>
-    internal IEnumerable<(TKey Key, long? Version)> Rewrites => _setsValue ? _changed : [];
+    internal IEnumerable<(TKey Key, long? Version)> Rewrites => _setKeys.Count > 0 ? _changed : [];
+
+    internal IReadOnlyList<TKey> SetKeys => _setKeys;
+
+    internal IReadOnlyList<TKey> RemovedKeys => _removedKeys;
 
     /// <summary>Adds a write to the transaction.</summary>
     /// <param name="key">The key to set.</param>
@@ -46,7 +51,7 @@ public sealed class DictionaryTransaction<TKey, TValue>
         var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion));
         Add(key, put with { TimeToLive = timeToLive is { } time ? KeyValueCommand.ToMilliseconds(time) : 0 });
         _changed.Add((key, ifVersion));
-        _setsValue = true;
+        _setKeys.Add(key);
         return this;
     }
 
@@ -61,6 +66,7 @@ public sealed class DictionaryTransaction<TKey, TValue>
     {
         Add(key, KeyValueCommand.Delete(_format.WriteKey(key), KeyValueCondition.Of(ifVersion)));
         _changed.Add((key, ifVersion));
+        _removedKeys.Add(key);
         return this;
     }
 

@@ -39,6 +39,9 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         _timeout = client.Settings.Timeout;
     }
 
+    /// <summary>Whether the keys are those of a configuration, which cannot have two that differ only in case.</summary>
+    internal bool HoldsSettings { get; init; }
+
     /// <inheritdoc />
     public Task<Versioned<TValue>?> GetAsync(
         TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
@@ -118,6 +121,12 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         var transaction = new DictionaryTransaction<TKey, TValue>(_format);
         build(transaction);
         var command = transaction.Encode();
+        if (HoldsSettings)
+        {
+            await RefuseSecondSpellingAsync(transaction.SetKeys, transaction.RemovedKeys, cancellationToken)
+                .ConfigureAwait(false);
+        }
+
         var checks = transaction.Rewrites.Select(
             write => RefuseLossyRewriteAsync(write.Key, write.Version, wasRead: false, cancellationToken));
         await Task.WhenAll(checks).ConfigureAwait(false);
@@ -233,8 +242,29 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     {
         var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(version));
         var command = KeyValueCommandCodec.Encode(put with { TimeToLive = timeToLive });
+        if (HoldsSettings)
+        {
+            await RefuseSecondSpellingAsync([key], [], cancellationToken).ConfigureAwait(false);
+        }
+
         await RefuseLossyRewriteAsync(key, version, wasRead, cancellationToken).ConfigureAwait(false);
         return await _store.ApplyAsync(command, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Refuses to give a setting a second key, because the configuration would ignore one of the two.</summary>
+    private async Task RefuseSecondSpellingAsync(
+        IReadOnlyList<TKey> setKeys, IReadOnlyList<TKey> removedKeys, CancellationToken cancellationToken)
+    {
+        var stored = await GetAllAsync(cancellationToken).ConfigureAwait(false);
+        var spellings = stored.Value.Keys.Except(removedKeys).Union(setKeys)
+            .ToLookup(static key => $"{key}", StringComparer.OrdinalIgnoreCase);
+        if (setKeys.Where(key => spellings[$"{key}"].Count() > 1).ToList() is [var ambiguous, ..])
+        {
+            throw new RaftRequestException(new InvalidRequest(
+                    "the setting was not written: another key differs from it only in case, and the configuration would ignore "
+                    + "one of them; spell it like that key, or remove that key"))
+                .WithKey(ambiguous);
+        }
     }
 
     /// <summary>

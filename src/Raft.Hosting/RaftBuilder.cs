@@ -42,6 +42,9 @@ public sealed class RaftBuilder
 
     internal List<RaftFeature> Features { get; } = [];
 
+    /// <summary>The dictionaries that are sources of the host's configuration.</summary>
+    internal HashSet<string> SharedSettingsNames { get; } = new(StringComparer.Ordinal);
+
     internal Config Hocon { get; private set; } = Config.Empty;
 
     /// <summary>

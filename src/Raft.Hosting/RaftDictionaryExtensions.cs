@@ -62,6 +62,7 @@ public static class RaftDictionaryExtensions
         ArgumentNullException.ThrowIfNull(configuration);
         var services = raft.RequireServices(nameof(AddSharedSettings));
         raft.AddKeyedDictionary<string, string>(name, group);
+        raft.SharedSettingsNames.Add(name);
         var source = new ReplicatedConfigurationProvider();
         configuration.Add(source);
         services.AddDictionaryFollower(name, group, delaysStart: !optional, (provider, copy, _) =>
@@ -81,6 +82,9 @@ public static class RaftDictionaryExtensions
         where TValue : notnull
     {
         ArgumentNullException.ThrowIfNull(runtime);
-        return new ReplicatedDictionary<TKey, TValue>(runtime.ClientOfDictionary(name), name);
+        return new ReplicatedDictionary<TKey, TValue>(runtime.ClientOfDictionary(name), name)
+        {
+            HoldsSettings = runtime.Builder.SharedSettingsNames.Contains(name),
+        };
     }
 }
