@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Transport.Identity;
@@ -267,6 +268,7 @@ internal sealed class RuntimeSettings
                 "UseTemporaryServer needs an actor system and a port of its own; remove UseApplicationActorSystem in tests.");
         }
 
+        RequireUnloggedSecrets();
         Builder.Features.ForEach(feature => feature.Validate(Builder, Config));
         if (Config.GetString("raft.group", null) is { } main && main != RaftSettings.DefaultConfig().GetString("raft.group"))
         {
@@ -304,6 +306,27 @@ internal sealed class RuntimeSettings
             $"{ListeningAddress.Tcp}.ssl.certificate.path", string.Empty,
             "set it to this process's .pfx file, because raft.tls.authority is set");
         RaftRemoting.RequireCertificate(Config);
+    }
+
+    /// <summary>Akka.NET logs every value of its configuration on request, and hides none.</summary>
+    private void RequireUnloggedSecrets()
+    {
+        const string LogsConfig = "akka.log-config-on-start";
+        if (!Config.GetBoolean(LogsConfig))
+        {
+            return;
+        }
+
+        var secret = Config.Leaves().FirstOrDefault(static leaf => IsSecret(leaf.Path, leaf.Value)).Path;
+        RaftSettings.Check(
+            secret is null, LogsConfig, "on",
+            $"Akka.NET would write {secret} to the log; turn it off. GET /settings shows the settings without their secrets");
+
+        static bool IsSecret(string path, HoconValue value) =>
+            (path is "raft.backup.encryption-key" or $"{ListeningAddress.Tcp}.ssl.certificate.password"
+                || (path.StartsWith("raft.", StringComparison.Ordinal)
+                    && path.EndsWith(".storage.connection-string", StringComparison.Ordinal)))
+            && (!value.IsString() || value.GetString() is not (null or "" or "none"));
     }
 
     private void ReadBackupSettings()
