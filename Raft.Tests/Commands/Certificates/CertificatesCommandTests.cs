@@ -122,6 +122,20 @@ public sealed class CertificatesCommandTests : IDisposable
         Assert.False(Directory.Exists(_directory["n3"]));
     }
 
+    [Fact]
+    public async Task Existing_CA_signs_for_an_empty_directory_only_once_its_certificate_is_copied_there()
+    {
+        using var old = new TemporaryDirectory();
+        Assert.Equal(ExitCode.Success, (await RunUncheckedAsync(old.Path, "--servers", "n1")).Code);
+
+        var refusal = await RunExpectingFailureAsync("--servers", "n1", "--authority", old["authority"]);
+
+        Assert.Contains("To rotate", refusal, StringComparison.Ordinal);
+        Assert.Empty(Contents());
+        File.Copy(old["authority", "authority.pem"], _directory["authority.pem"]);
+        await RunAsync("--servers", "n1", "--authority", old["authority"]);
+    }
+
     [Theory]
     [InlineData("--servers", "n1")]
     [InlineData("--out", "d")]

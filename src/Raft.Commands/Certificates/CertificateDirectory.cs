@@ -45,6 +45,14 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
                 + "--authority");
         }
 
+        // An empty output directory begins a rotation, which must not end with the CA that it is meant to replace.
+        if (!isNew && (!Directory.Exists(directory) || !Directory.EnumerateFileSystemEntries(directory).Any()))
+        {
+            throw new RaftConfigurationException(
+                $"'{directory}' is empty, but the existing CA in '{authorityDirectory}' would sign its certificates. To rotate "
+                + $"the CA, name an empty --authority too. To keep it, copy '{AuthorityCertificate}' to '{AuthorityFile}'");
+        }
+
         X509Certificate2 authority;
         if (isNew)
         {
