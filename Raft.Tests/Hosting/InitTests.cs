@@ -101,6 +101,34 @@ public sealed class InitTests : IDisposable
         Assert.False(await WaitsAsync(RuntimeOf(next), "shelves"));
     }
 
+    [Fact]
+    public async Task Backup_folder_without_its_parent_is_neither_taken_for_empty_nor_created()
+    {
+        await using var app = await StartAsync("Production", ["first"], $"Backup:Url={_directory["unmounted", "backups"]}");
+        var client = RuntimeOf(app).GetClient("first");
+        Assert.True(await WaitsAsync(RuntimeOf(app), "first"));
+        var reason = $"{_directory["unmounted"]} does not exist";
+        await Poll.UntilAsync(async () => $"{(await app.GetAsync("/raft/health/ready")).Body["reason"]}".Contains(
+            reason, StringComparison.Ordinal));
+
+        var refused = await Assert.ThrowsAsync<RaftRequestException>(
+            () => new RaftClient(client.Actor, TimeSpan.FromSeconds(2)).InitializeAsync(Forced));
+
+        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(_directory["unmounted"]));
+    }
+
+    [Theory]
+    [InlineData("Development", "AutoInit=false")]
+    [InlineData("Production", "AutoInit=true")]
+    public async Task Trial_and_disposable_cluster_create_the_parents_of_their_backup_folder(string environment, string setting)
+    {
+        var folder = _directory["new", "backups"];
+        await using var app = await StartAsync(environment, ["first"], setting, $"Backup:Url={folder}");
+
+        await Poll.UntilAsync(() => Directory.Exists(folder));
+    }
+
     [Theory]
     [InlineData(null, false, false, false, null)]
     [InlineData("memory", false, false, true, typeof(ConfigurationRefused))]

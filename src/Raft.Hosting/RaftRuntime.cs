@@ -36,7 +36,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         ActorSystem = system;
         if (settings.BackupUrl is { } url)
         {
-            var store = url.Open();
+            var store = url.Open(requiresVolume: !settings.IsClientOnly && !settings.IsDisposable);
             BackupStore = new EncodedStore(Builder.WrapBackupStore?.Invoke(store) ?? store, settings.BackupCodec);
             system.RegisterOnTermination(BackupStore.Dispose);
         }

@@ -1,4 +1,3 @@
-using Raft.Actors.Startup;
 using Raft.Settings;
 
 namespace Raft.Hosting;
@@ -14,8 +13,7 @@ internal static class RenamedGroups
     public static void Check(RuntimeSettings runtime)
     {
         var declared = runtime.Builder.Groups.Select(static group => group.Name).ToHashSet(StringComparer.Ordinal);
-        var isTrial = !runtime.IsDeployed && ServerProcess.IsLoopback(runtime.OwnAddress?.Host);
-        foreach (var group in isTrial ? [] : declared)
+        foreach (var group in runtime.IsTrial ? [] : declared)
         {
             var settings = RaftSettings.Create(runtime.Config, group);
             var directory = RaftStorage.DirectoryOf(runtime.Config, group);

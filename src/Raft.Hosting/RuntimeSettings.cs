@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.Startup;
 using Raft.Actors.Transport.Identity;
 using Raft.Settings;
 using static Raft.Settings.HoconText;
@@ -108,6 +109,13 @@ internal sealed class RuntimeSettings
 
     /// <inheritdoc cref="RaftSettings.IsDeployed"/>
     public bool IsDeployed { get; init; }
+
+    /// <summary>Whether the process is on loopback, and runs in Development or without a .NET host.</summary>
+    public bool IsTrial => !IsDeployed && ServerProcess.IsLoopback(OwnAddress?.Host);
+
+    /// <summary>Whether the data may be lost, because this is a trial, or all groups have <c>raft.auto-init</c>.</summary>
+    public bool IsDisposable => IsTrial || Builder.Groups.All(group => RaftSettingsReader.ReadValue(
+        GroupSections.ForGroup(Config, group.Name), "raft.auto-init", SettingType.Boolean, static value => value.GetBoolean()));
 
     /// <summary>The typed state machines and outbox handlers; null if the builder has none.</summary>
     public TypedGroups? Typed { get; }

@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
 using Raft.Backups.Stores;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
 
 namespace Raft.Tests.Backups.Stores;
 
@@ -100,6 +101,19 @@ public sealed class FolderStoreTests : IDisposable
 
         Assert.Equal(4, entries.Count);
         Assert.All(entries, static path => Assert.Equal(0, (int)File.GetUnixFileMode(path) & 0b111_111));
+    }
+
+    [RootFact]
+    public async Task Folder_in_memory_is_neither_listed_nor_written_if_a_volume_is_required()
+    {
+        var root = $"/dev/shm/raft-{Guid.NewGuid():N}";
+        using var store = new FolderStore(root) { RequiresVolume = true };
+
+        var listing = await Assert.ThrowsAsync<IOException>(() => store.ListAsync(string.Empty, default));
+        var write = await Assert.ThrowsAsync<IOException>(() => store.PutAsync("a", static _ => Task.CompletedTask, default));
+
+        Assert.All([listing, write], refused => Assert.Contains($"{root} is in memory", refused.Message));
+        Assert.False(Directory.Exists(root));
     }
 
     public void Dispose() => _directory.Dispose();

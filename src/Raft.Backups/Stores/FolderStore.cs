@@ -28,6 +28,9 @@ internal sealed class FolderStore(string root) : IObjectStore
 
     public StoreThreads Threads { get; init; } = StoreThreads.OfProcess;
 
+    /// <summary>Whether writes and listings fail if the folder's volume is evidently not mounted.</summary>
+    public bool RequiresVolume { get; init; }
+
     public void AssumeExisted() => _hasExisted = true;
 
     public async Task<bool> PutAsync(string key, Func<Stream, Task> write, CancellationToken cancellationToken)
@@ -57,6 +60,7 @@ internal sealed class FolderStore(string root) : IObjectStore
 
         void PrepareRoot()
         {
+            CheckVolume();
             CreateFolder(root);
             _hasExisted = true;
             DeleteAbandonedFiles();
@@ -141,8 +145,34 @@ internal sealed class FolderStore(string root) : IObjectStore
 
     private string PathOf(string key) => Path.Combine(root, ObjectKeys.Check(key).Replace('/', Path.DirectorySeparatorChar));
 
+    /// <summary>A folder without its volume would pass for an empty store, and the archive would end with the machine.</summary>
+    private void CheckVolume()
+    {
+        if (!RequiresVolume)
+        {
+            return;
+        }
+
+        var existing = Directory.Exists(root) ? root : Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(root)) ?? root;
+        if (Disks.FindEphemeralKind(existing) is { } kind)
+        {
+            throw new IOException(
+                $"the folder {root} is in {kind}, so a restart would lose the archive; mount a volume there, or correct "
+                + "raft.backup.url");
+        }
+
+        // CreateFolder reports a folder that has vanished.
+        if (!_hasExisted && !Path.Exists(existing))
+        {
+            throw new IOException(
+                $"{existing} does not exist, so the volume of {root} may be missing; mount it, correct raft.backup.url, or "
+                + "create the folder");
+        }
+    }
+
     private FileSystemInfo[] ListEntries(string folder)
     {
+        CheckVolume();
         try
         {
             var entries = folder != root && File.Exists(folder) ? [] : new DirectoryInfo(folder).GetFileSystemInfos();

@@ -81,8 +81,11 @@ internal sealed record StoreUrl
     }
 
     /// <summary>Returns the store, which neither compresses nor encrypts. This does no I/O.</summary>
+    /// <param name="requiresVolume">See <see cref="FolderStore.RequiresVolume"/>.</param>
     /// <exception cref="RaftConfigurationException">The application does not reference the provider's package.</exception>
-    public IObjectStore Open() => FindProvider() is { } provider ? new BucketStore(this, provider) : new FolderStore(Path);
+    public IObjectStore Open(bool requiresVolume = false) => FindProvider() is { } provider
+        ? new BucketStore(this, provider)
+        : new FolderStore(Path) { RequiresVolume = requiresVolume };
 
     /// <summary>Loads the package that this URL needs; returns null for a folder.</summary>
     /// <exception cref="RaftConfigurationException">The application does not reference the package.</exception>
