@@ -173,14 +173,17 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Entity_that_moved_to_another_node_and_back_is_copied_whole_and_reported()
+    public async Task Entity_that_moved_to_another_node_and_back_is_refused_until_its_events_are_allowed()
     {
         var application = Start();
         await WriteAsync(application.System, Main, ["moved", "covered"], 1, "here", "there", "back");
         await SaveAsync(application.System, Main, "covered", 1, "state");
         _sql.Execute(Main, "UPDATE journal SET writer_uuid = 'other node' WHERE sequence_number = 2");
 
-        var report = await JournalImport.RunAsync(application.System, [Sources[0]]);
+        await AssertFailsAsync(
+            "acknowledged events: 'moved'.",
+            () => JournalImport.RunAsync(application.System, [Sources[0]], new() { AllowStaleData = true }));
+        var report = await JournalImport.RunAsync(application.System, [Sources[0]], new() { AllowRevivedEvents = true });
 
         Assert.Equal(1, report.Revived);
         Assert.Equal(["here", "there", "back"], await application.RecoverAsync("moved"));
@@ -214,7 +217,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task CopyOnly_run_leaves_projections_and_the_final_run_reports_later_deletions()
+    public async Task CopyOnly_run_leaves_projections_and_the_final_run_refuses_later_deletions_unless_they_are_allowed()
     {
         var application = Start();
         var system = application.System;
@@ -230,7 +233,10 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
         await DeleteAsync(system, Main, "emptied", 2);
         _sql.Execute(Main, "DELETE FROM snapshot WHERE persistence_id = 'forgotten'");
 
-        Assert.Equal(3, (await JournalImport.RunAsync(system, [Sources[0]])).Stale);
+        await AssertFailsAsync(
+            "3 entities have events or snapshots that the source deleted",
+            () => JournalImport.RunAsync(system, [Sources[0]], new() { AllowRevivedEvents = true }));
+        Assert.Equal(3, (await JournalImport.RunAsync(system, [Sources[0]], new() { AllowStaleData = true })).Stale);
     }
 
     [Fact]

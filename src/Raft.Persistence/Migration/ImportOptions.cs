@@ -12,7 +12,8 @@ public sealed record ImportOptions
 
     /// <summary>
     /// Whether to copy without verifying and without moving projections; false by default. Set it for a first run while the
-    /// source is still in use, which shortens the downtime. Later deletions in the source are not propagated.
+    /// source is still in use, which shortens the downtime. If the source deletes copied data afterwards, the final run fails
+    /// unless <see cref="AllowStaleData"/> is set.
     /// </summary>
     public bool CopyOnly { get; init; }
 
@@ -34,6 +35,18 @@ public sealed record ImportOptions
     /// source then silently skips or repeats events. It also allows a run to copy events after the application has written.
     /// </summary>
     public bool AllowOverlappingOffsets { get; init; }
+
+    /// <summary>
+    /// Whether to accept events and snapshots that the source deleted after an earlier run had copied them; false by default.
+    /// They stay in the target, where queries return them and entities may recover them. See <see cref="ImportReport.Stale"/>.
+    /// </summary>
+    public bool AllowStaleData { get; init; }
+
+    /// <summary>
+    /// Whether to accept entities whose state changes, because they recover acknowledged events that the source's replay filter
+    /// discarded; false by default. See <see cref="ImportReport.Revived"/>.
+    /// </summary>
+    public bool AllowRevivedEvents { get; init; }
 }
 
 /// <summary>The phases of an import, in order.</summary>

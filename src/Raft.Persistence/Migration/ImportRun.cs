@@ -20,7 +20,7 @@ internal sealed class ImportRun
     private readonly long[] _outcomes = new long[Enum.GetValues<ImportOutcome>().Length];
     private readonly EntitySample _conflicts = new();
     private readonly EntitySample _stale = new();
-    private long _revived;
+    private readonly EntitySample _revived = new();
 
     public ImportRun(
         ActorSystem application, IEnumerable<ImportSource> sources, ImportOptions options, CancellationToken cancellationToken)
@@ -58,7 +58,7 @@ internal sealed class ImportRun
             _outcomes[(int)ImportOutcome.WrittenOn], _stale.Count, _tracker.Events, _tracker.Snapshots,
             end)
         {
-            Revived = _revived,
+            Revived = _revived.Count,
         };
         _logger.Info(
             "Import finished {Verification}: {Copied} entities copied, {Unchanged} unchanged, {WrittenOn} already in use; last "
@@ -173,7 +173,7 @@ internal sealed class ImportRun
 
             if (verification.RevivedEvent is { } number)
             {
-                Interlocked.Increment(ref _revived);
+                _revived.Add($"'{entity}'");
                 _logger.Warning(
                     "{Entity} will recover differently: the replay filter of {Source} discarded its acknowledged event {Number}, "
                     + "and perhaps later ones, which the import has brought back. Check its state",
@@ -182,12 +182,28 @@ internal sealed class ImportRun
                     number);
             }
         }).ConfigureAwait(false);
-        if (_stale.Count > 0)
+
+        // Report both at once, because each run prolongs the downtime.
+        var refusals = new List<string>();
+        if (_stale.Count > 0 && !_options.AllowStaleData)
         {
-            _logger.Warning(
-                "{Count} entities kept events or snapshots that the source deleted after an earlier run: {Entities}. If their "
-                    + "recovery depends on the deletion, import into new servers",
-                _stale.Count, _stale.ToString());
+            refusals.Add(
+                $"{_stale.Count} entities have events or snapshots that the source deleted after an earlier run had copied them: "
+                + $"{_stale}. Queries would return that data, and the entities may recover it. Import into new servers, or keep "
+                + $"it by setting {nameof(ImportOptions)}.{nameof(ImportOptions.AllowStaleData)}.");
+        }
+
+        if (_revived.Count > 0 && !_options.AllowRevivedEvents)
+        {
+            refusals.Add(
+                $"{_revived.Count} entities would recover another state, because the source's replay filter discarded some of "
+                + $"their acknowledged events: {_revived}. The log names all of them. Check those events, and then set "
+                + $"{nameof(ImportOptions)}.{nameof(ImportOptions.AllowRevivedEvents)}.");
+        }
+
+        if (refusals.Count > 0)
+        {
+            throw new RaftPersistenceException(string.Join(' ', refusals), RaftOutcome.Unknown);
         }
     }
 

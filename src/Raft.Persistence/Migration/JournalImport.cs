@@ -28,8 +28,8 @@ public static class JournalImport
     /// <exception cref="RaftPersistenceException">
     /// The import is incomplete, and the message says why: an entity could not be read or stored, differs from its source, is
     /// in two sources, or wrote to the target before it was copied (<see cref="RaftPersistenceException.IsConflict"/>); a
-    /// source has no entities; a projection has unread events or no stored offset; or the target is unavailable, or had data
-    /// before its first import.
+    /// source has no entities; a projection has unread events or no stored offset; the target has data that the source has
+    /// deleted or discarded; or the target is unavailable, or had data before its first import.
     /// </exception>
     /// <remarks>
     /// The call can be repeated after any failure, and can run in several processes at once; a run copies only what is
