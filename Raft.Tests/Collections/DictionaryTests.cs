@@ -297,6 +297,25 @@ public sealed class DictionaryTests : IDisposable
     }
 
     [Fact]
+    public async Task Options_that_were_read_before_the_start_get_the_shared_settings_if_they_are_bound()
+    {
+        Commit(("Shop:Banner", "Sale"));
+        using var host = BuildWithSharedSettings(static builder =>
+            builder.Services.Configure<CollectionsExample.ShopOptions>(builder.Configuration.GetSection("Shop")));
+        var bound = host.Services.GetRequiredService<IOptions<CollectionsExample.ShopOptions>>();
+        var unbound = host.Services.GetRequiredService<IOptions<HostOptions>>();
+        var unboundValue = unbound.Value;
+        Assert.Null(bound.Value.Banner);
+
+        await host.StartAsync(_timeout.Token);
+
+        Assert.Equal("Sale", bound.Value.Banner);
+        Assert.Same(bound.Value, bound.Value);
+        Assert.Same(unboundValue, unbound.Value);
+        await host.StopAsync();
+    }
+
+    [Fact]
     public async Task Shared_settings_arrive_between_the_constructor_and_the_start_of_an_earlier_service()
     {
         Commit(("Shop:Banner", "Sale"));

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Hosting.Dictionaries;
@@ -65,6 +67,7 @@ public static class RaftDictionaryExtensions
         raft.SharedSettingsNames.Add(name);
         var source = new ReplicatedConfigurationProvider();
         configuration.Add(source);
+        services.AddSingleton(source).Replace(ServiceDescriptor.Singleton(typeof(IOptions<>), typeof(SharedSettingsOptions<>)));
         services.AddDictionaryFollower(name, group, delaysStart: !optional, (provider, copy, _) =>
         {
             source.Replace(copy, provider.GetRequiredService<ILogger<ReplicatedConfigurationProvider>>());

@@ -11,6 +11,11 @@ namespace Raft.Hosting.Dictionaries;
 /// </summary>
 internal sealed partial class ReplicatedConfigurationProvider : ConfigurationProvider, IConfigurationSource
 {
+    private volatile bool _isLoaded;
+
+    /// <summary>Whether the dictionary has been read.</summary>
+    public bool IsLoaded => _isLoaded;
+
     public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
 
     /// <summary>Replaces all settings atomically, and notifies the change listeners.</summary>
@@ -30,6 +35,7 @@ internal sealed partial class ReplicatedConfigurationProvider : ConfigurationPro
         }
 
         Data = data;
+        _isLoaded = true;
         OnReload();
     }
 
