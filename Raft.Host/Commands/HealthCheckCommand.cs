@@ -37,6 +37,7 @@ internal static class HealthCheckCommand
             // that the certificate need not cover.
             using var handler = new HttpClientHandler
             {
+                UseProxy = false,
                 ServerCertificateCustomValidationCallback = HttpClientHandler.DangerousAcceptAnyServerCertificateValidator,
             };
             using var client = new HttpClient(handler) { Timeout = ProbeTimeout };
@@ -68,7 +69,7 @@ internal static class HealthCheckCommand
             return url.AbsolutePath == "/" ? new Uri(url, ReadyPath) : url;
         }
 
-        var listening = ServerConfiguration.Load(environment)["Host:HttpUrl"]
+        var listening = ServerConfiguration.Load(environment)["Host:HttpUrl"]?.Trim()
             ?? NodeConfiguration.Defaults().GetString("host.http-url");
         var endpoint = HttpEndpoint.TryParse(listening, out var configured)
             ? configured

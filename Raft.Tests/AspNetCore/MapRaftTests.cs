@@ -154,7 +154,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         var (code, output, error) = await HostCommands.RunAsync("member", "demote", "n1", "--url", $"{shop.Url}/elsewhere");
 
         Assert.Equal((1, string.Empty), (code, output));
-        Assert.Contains("returned 200 with a web page", error, StringComparison.Ordinal);
+        Assert.Contains("not a follower's redirect", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -162,7 +162,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     {
         var (_, _, error) = await HostCommands.RunAsync("status", "--url", $"{shop.Url}/elsewhere");
 
-        Assert.Contains("returned 200 with a web page", error, StringComparison.Ordinal);
+        Assert.Contains("not a follower's redirect", error, StringComparison.Ordinal);
         Assert.DoesNotContain("did not respond", error, StringComparison.Ordinal);
     }
 

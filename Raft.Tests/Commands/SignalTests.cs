@@ -21,6 +21,20 @@ public sealed class SignalTests
     [InlineData("lock show name")]
     public void Command_that_can_be_cancelled_has_time_to_end(string line) => Assert.NotNull(GracePeriodOf(line));
 
+    [Fact]
+    public async Task Command_that_blocks_has_returned_its_task_so_that_the_grace_period_can_end_it()
+    {
+        using var hasReturned = new ManualResetEventSlim();
+        var blocking = new System.CommandLine.Command("block");
+        blocking.SetAction((_, token) => Task.FromResult(hasReturned.Wait(TimeSpan.FromSeconds(20), token) ? 0 : 1));
+
+        var running = new CommandSet("test", new Dictionary<string, string>(), blocking)
+            .RunAsync(["block"], TextWriter.Null, TextWriter.Null);
+        hasReturned.Set();
+
+        Assert.Equal(0, await running);
+    }
+
     private static TimeSpan? GracePeriodOf(string line) =>
         CommandSet.GracePeriodOf(new CommandSet("test", new Dictionary<string, string>()).Parse(line.Split(' ')));
 }

@@ -243,8 +243,10 @@ internal sealed class ArchiveCommands(ServerOptions options)
 
     private async Task<JsonObject> SendAsync(ParseResult parsed, HttpMethod method, string path)
     {
-        using var servers = new FailoverHttpClient(options.UrlsOf(parsed), ListTimeout);
-        var response = await servers.SendJsonAsync(method, path, CancellationToken.None);
+        // A listing is slow and costly, so only one server gets it.
+        using var servers = options.ServersOf(parsed);
+        using var server = new FailoverHttpClient([await servers.FindReachableAsync()], ListTimeout, options.VariablesOf(parsed));
+        var response = await server.SendJsonAsync(method, path, CancellationToken.None);
         return response["error"] is { } error ? throw new HttpRequestException(error.ToString()) : response;
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Help;
+using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using System.Reflection;
 using Raft.Commands.Offline;
@@ -17,6 +18,7 @@ internal sealed class CommandSet
     private readonly IReadOnlyDictionary<string, string> _environment;
     private readonly RootCommand _root;
     private readonly ServerOptions _options;
+    private readonly CliCommand[] _ownCommands;
 
     // The commands that operate on the local machine and therefore have no --url.
     private readonly CliCommand[] _local;
@@ -25,6 +27,7 @@ internal sealed class CommandSet
     public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params CliCommand[] ownCommands)
     {
         _environment = environment;
+        _ownCommands = ownCommands;
         _options = new ServerOptions(environment);
         _root = new RootCommand(description);
         _options.AddTo(_root);
@@ -58,6 +61,7 @@ internal sealed class CommandSet
             CertificatesCommand.Create(),
         ];
         Array.ForEach([.. forRunningServers, .. _local], _root.Add);
+        RunOnThreadPool(_root);
     }
 
     /// <summary>Additional help text, printed after the list of commands.</summary>
@@ -77,6 +81,7 @@ internal sealed class CommandSet
     /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
     public async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter error)
     {
+        var isServer = false;
         try
         {
             if (arguments is ["--version"])
@@ -86,6 +91,7 @@ internal sealed class CommandSet
             }
 
             var parsed = Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments);
+            isServer = _ownCommands.Contains(parsed.CommandResult.Command);
             return await InvokeAsync(parsed, output, error);
         }
         catch (UsageException exception)
@@ -99,6 +105,14 @@ internal sealed class CommandSet
             or OperationCanceledException or Backups.BackupException)
         {
             await error.WriteLineAsync(OneLine.Of(failure.Message));
+            return ExitCode.Failure;
+        }
+        catch (Exception unexpected) when (!isServer)
+        {
+            // Another program's JSON, or an argument that .NET refuses, can fail in any call. A server's crash keeps its trace.
+            await error.WriteLineAsync(OneLine.Of(
+                $"the command failed with {unexpected.GetType().Name}: {unexpected.Message} Check its arguments, and that --url "
+                + "names the Raft endpoints of this version; if both are right, report this as a bug"));
             return ExitCode.Failure;
         }
     }
@@ -129,6 +143,21 @@ internal sealed class CommandSet
         }
 
         return unknown is null ? parsed : throw new UsageException($"the option '{unknown}' is unknown for this command");
+    }
+
+    // The grace period begins only once the action has returned its task. One that blocks first, as in reading a pipe, would
+    // ignore Ctrl-C.
+    private static void RunOnThreadPool(CliCommand command)
+    {
+        if (command.Action is AsynchronousCommandLineAction action and not UncancellableAction)
+        {
+            command.SetAction((parsed, token) => Task.Run(() => action.InvokeAsync(parsed, token), CancellationToken.None));
+        }
+
+        foreach (var subcommand in command.Subcommands)
+        {
+            RunOnThreadPool(subcommand);
+        }
     }
 
     private static CliCommand Parent(string name, string description, IEnumerable<CliCommand> subcommands)

@@ -37,7 +37,7 @@ internal sealed class DataOptions(ServerOptions servers)
     public async IAsyncEnumerable<JsonObject> RequestPagesAsync(
         ParseResult parsed, HttpMethod method, string path, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var client = new FailoverHttpClient(servers.UrlsOf(parsed), ServerOptions.MembershipChangeTimeout);
+        using var client = servers.ServersOf(parsed);
         var cursor = parsed.GetValue(Cursor);
         do
         {

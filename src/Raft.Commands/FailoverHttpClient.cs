@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -7,51 +8,42 @@ using Raft.Tables.Formats;
 
 namespace Raft.Commands;
 
-/// <summary>An HTTP client for a list of servers. Each request goes to the first reachable server.</summary>
+/// <summary>An HTTP client for a list of servers. Each request goes to the first server that responds.</summary>
 /// <param name="urls">The servers' URLs.</param>
 /// <param name="timeout">The timeout for receiving the response headers; null for no timeout.</param>
-internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? timeout = null) : IDisposable
+/// <param name="environment">Looks up the variables of <see cref="ServerClient"/>; null for this process's environment.</param>
+internal sealed class FailoverHttpClient(
+    ImmutableArray<Uri> urls, TimeSpan? timeout = null, Func<string, string?>? environment = null) : IDisposable
 {
-    private readonly HttpClient _client = ServerClient.Create(timeout ?? Timeout.InfiniteTimeSpan);
+    /// <summary>The request that shows whether a server responds. It needs no role, and any status will do.</summary>
+    public const string ProbePath = "health/live";
+
+    private readonly HttpClient _client = ServerClient.Create(timeout ?? Timeout.InfiniteTimeSpan, environment);
+    private volatile Uri? _lastResponder;
+
+    // A command with many requests waits for a silent server only once.
+    private Uri[] Candidates => [.. urls.OrderBy(url => url != _lastResponder)];
 
     /// <summary>Returns the URL of the first server that responds.</summary>
     /// <exception cref="HttpRequestException">No server responded.</exception>
-    public async Task<Uri> FindReachableAsync()
-    {
-        using var response = await SendAsync(HttpMethod.Get, "health/live");
-        return new Uri(response.RequestMessage!.RequestUri!, "..");
-    }
+    public Task<Uri> FindReachableAsync() => FindReachableAsync(CancellationToken.None);
 
     /// <summary>
-    /// Sends a request. A request other than GET fails over to the next server only if it was certainly not sent.
+    /// Sends a request. A GET is hedged. Any other request must not take effect twice, so it goes to one server, which has just
+    /// responded to a probe.
     /// </summary>
     /// <exception cref="HttpRequestException">No server could be reached; the message lists each failure.</exception>
     public async Task<HttpResponseMessage> SendAsync(
         HttpMethod method, string path, byte[]? body = null, CancellationToken cancellationToken = default)
     {
-        var reasons = new List<string>();
-        foreach (var url in urls)
+        if (method == HttpMethod.Get)
         {
-            try
-            {
-                using var request = new HttpRequestMessage(method, Resolve(url, path));
-                request.Content = body is null ? null : new ByteArrayContent(body);
-                return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
-            }
-            catch (HttpRequestException failure)
-                when (method == HttpMethod.Get || failure.HttpRequestError is HttpRequestError.ConnectionError
-                    or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError)
-            {
-                var hasResponded = failure.StatusCode is not null;
-                reasons.Add(hasResponded ? failure.Message : $"{url} did not respond: {failure.GetBaseException().Message}");
-            }
-            catch (TaskCanceledException exception) when (exception.InnerException is TimeoutException)
-            {
-                throw new HttpRequestException($"{url} did not respond within {_client.Timeout.TotalSeconds:0} s", exception);
-            }
+            return await Hedging.FirstAsync(
+                Candidates, Hedging.Delay, (url, token) => SendToAsync(url, method, path, body, token), cancellationToken);
         }
 
-        throw new HttpRequestException($"{string.Join("; ", reasons)}. Name a running server with --url or RAFT_URL");
+        var server = urls is [var only] ? only : await FindReachableAsync(cancellationToken);
+        return await SendToAsync(server, method, path, body, cancellationToken);
     }
 
     /// <summary>Sends a request, and returns its JSON response. A failure has the property <c>error</c>.</summary>
@@ -136,6 +128,48 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
     }
 
     public void Dispose() => _client.Dispose();
+
+    private Task<Uri> FindReachableAsync(CancellationToken cancellationToken) => Hedging.FirstAsync(
+        Candidates,
+        Hedging.Delay,
+        async (url, token) =>
+        {
+            using var response = await SendToAsync(url, HttpMethod.Get, ProbePath, body: null, token);
+            return url;
+        },
+        cancellationToken);
+
+    private async Task<HttpResponseMessage> SendToAsync(
+        Uri url, HttpMethod method, string path, byte[]? body, CancellationToken cancellationToken)
+    {
+        var startedAt = Stopwatch.GetTimestamp();
+        try
+        {
+            using var request = new HttpRequestMessage(method, Resolve(url, path));
+            request.Content = body is null ? null : new ByteArrayContent(body);
+            var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            _lastResponder = url;
+            return response;
+        }
+        catch (HttpRequestException failure) when (failure.StatusCode is null)
+        {
+            var isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError
+                or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError;
+            throw NoResponse($": {failure.GetBaseException().Message.TrimEnd('.')}", isUnsent, failure);
+        }
+        catch (OperationCanceledException timedOut) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw NoResponse($" within {Stopwatch.GetElapsedTime(startedAt).TotalSeconds:0} s", isUnsent: false, timedOut);
+        }
+
+        // A download starts again if the inner exception is that of a broken connection.
+        HttpRequestException NoResponse(string reason, bool isUnsent, Exception cause) => isUnsent switch
+        {
+            _ when method == HttpMethod.Get => new($"{url} did not respond{reason}", cause),
+            true => new($"{url} did not respond{reason}. {Hedging.Remedy}", cause),
+            false => new($"{url} did not respond{reason}. The request may have taken effect", cause.InnerException),
+        };
+    }
 
     private static bool IsRedundant(string error)
     {

@@ -25,6 +25,11 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     /// <summary>The fencing token.</summary>
     public long Token { get; private set; }
 
+    // A renewal begins with over a third of the time to live left, which must suffice for five servers.
+    private TimeSpan HedgingDelay => timeToLive / 15 < Hedging.Delay ? timeToLive / 15 : Hedging.Delay;
+
+    private Uri[] Candidates => [.. urls.Skip(_serverIndex % urls.Length), .. urls.Take(_serverIndex % urls.Length)];
+
     private string TokenQuery => string.Create(CultureInfo.InvariantCulture, $"&token={Token}");
 
     /// <summary>
@@ -80,27 +85,51 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     /// <returns>The reason why the lock was lost.</returns>
     public async Task<string> RenewAsync(CancellationToken cancellationToken)
     {
-        var delay = _settings.EffectiveRenewalInterval;
         var reason = "no server responded in time";
-        while (Remaining > TimeSpan.Zero && !cancellationToken.IsCancellationRequested)
+        try
         {
-            // WhenAny completes without throwing if the delay is cancelled.
-            await Task.WhenAny(Task.Delay(delay < Remaining ? delay : Remaining, cancellationToken));
-            if (cancellationToken.IsCancellationRequested || Remaining == TimeSpan.Zero)
+            while (Remaining > TimeSpan.Zero)
             {
-                break;
-            }
+                using var expiry = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+                expiry.CancelAfter(Remaining);
+                var untilDue = _settings.EffectiveRenewalInterval - Stopwatch.GetElapsedTime(_lastSuccessSentAt);
+                await Task.Delay(untilDue > TimeSpan.Zero ? untilDue : TimeSpan.Zero, expiry.Token);
 
-            var (status, body) = await SendAsync(HttpMethod.Put, TokenQuery, Remaining);
-            if (status == HttpStatusCode.Gone)
-            {
-                return body;
-            }
+                // Each server is asked repeatedly, because during an election all may fail, or redirect to the silent leader.
+                var servers = Enumerable.Repeat(Candidates, int.MaxValue).SelectMany(static round => round);
+                var response = await Hedging.FirstAsync(servers, HedgingDelay, RenewAtAsync, expiry.Token);
+                if (response.Status == HttpStatusCode.Gone)
+                {
+                    return response.Body;
+                }
 
-            (delay, reason) = status == HttpStatusCode.OK ? (_settings.EffectiveRenewalInterval, reason) : (RetryDelay, body);
+                _serverIndex = urls.IndexOf(response.Server);
+                _lastSuccessSentAt = response.SentAt;
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The time is up, or the caller no longer needs the lock.
         }
 
         return $"failed to renew the lock '{name}': {reason}";
+
+        async Task<LockResponse> RenewAtAsync(Uri server, CancellationToken token)
+        {
+            try
+            {
+                var response = await SendToAsync(server, HttpMethod.Put, PathOf(TokenQuery), token);
+                return response.Status is HttpStatusCode.OK or HttpStatusCode.Gone
+                    ? response
+                    : throw new HttpRequestException(response.Body);
+            }
+            catch (HttpRequestException failure)
+            {
+                reason = failure.Message;
+                await Task.Delay(RetryDelay, token);
+                throw;
+            }
+        }
     }
 
     /// <summary>
@@ -136,33 +165,61 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         return json.RootElement.GetProperty("token").GetInt64();
     }
 
-    /// <summary>Sends a request to the current server. If that server fails, the next request goes to the next one.</summary>
+    private string PathOf(string query) => $"locks/{Uri.EscapeDataString(name)}?owner={Uri.EscapeDataString(_owner)}{query}";
+
+    /// <summary>Sends a request to one server. If that server fails, the next request prefers the next one.</summary>
     private async Task<(HttpStatusCode? Status, string Body)> SendAsync(HttpMethod method, string query, TimeSpan timeout)
     {
-        var path = $"locks/{Uri.EscapeDataString(name)}?owner={Uri.EscapeDataString(_owner)}{query}";
-        var url = new Uri(urls[_serverIndex % urls.Length], path);
-        var sent = Stopwatch.GetTimestamp();
         using var timeoutSource = new CancellationTokenSource(timeout);
         try
         {
-            using var request = new HttpRequestMessage(method, url);
-            using var response = await client.SendAsync(request, timeoutSource.Token);
-            var body = await response.Content.ReadAsStringAsync(timeoutSource.Token);
-            if (response.IsSuccessStatusCode)
+            // A frozen server must get no acquisition: when it resumed, it would replace the fencing token that is in use.
+            if (urls.Length > 1)
             {
-                _lastSuccessSentAt = sent;
+                var probe = await Hedging.FirstAsync(Candidates, HedgingDelay, ProbeAsync, timeoutSource.Token);
+                _serverIndex = urls.IndexOf(probe.Server);
             }
-            else if (response.StatusCode >= HttpStatusCode.InternalServerError)
+
+            var response = await SendToAsync(Candidates[0], method, PathOf(query), timeoutSource.Token);
+            if (response.Status == HttpStatusCode.OK)
+            {
+                _lastSuccessSentAt = response.SentAt;
+            }
+            else if (response.Status >= HttpStatusCode.InternalServerError)
             {
                 _serverIndex++;
             }
 
-            return (response.StatusCode, response.IsSuccessStatusCode ? body : ParseError(body));
+            return (response.Status, response.Body);
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
         {
+            var reason = failure is HttpRequestException
+                ? failure.Message
+                : $"{Candidates[0]} did not respond within {timeout.TotalSeconds:0.#} s";
             _serverIndex++;
-            return (null, $"{urls[(_serverIndex - 1) % urls.Length]} did not respond: {failure.GetBaseException().Message}");
+            return (null, reason);
+        }
+    }
+
+    private Task<LockResponse> ProbeAsync(Uri server, CancellationToken cancellationToken) =>
+        SendToAsync(server, HttpMethod.Get, FailoverHttpClient.ProbePath, cancellationToken);
+
+    /// <exception cref="HttpRequestException">The Raft endpoints did not respond.</exception>
+    private async Task<LockResponse> SendToAsync(Uri server, HttpMethod method, string path, CancellationToken cancellationToken)
+    {
+        var sentAt = Stopwatch.GetTimestamp();
+        try
+        {
+            using var request = new HttpRequestMessage(method, new Uri(server, path));
+            using var response = await client.SendAsync(request, cancellationToken);
+            var body = await response.Content.ReadAsStringAsync(cancellationToken);
+            return new(server, sentAt, response.StatusCode, response.IsSuccessStatusCode ? body : ParseError(body));
+        }
+        catch (Exception failure) when (failure is HttpRequestException { StatusCode: null }
+            || (failure is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        {
+            throw new HttpRequestException($"{server} did not respond: {failure.GetBaseException().Message}", failure);
         }
     }
 
@@ -179,4 +236,6 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
             return body;
         }
     }
+
+    private sealed record LockResponse(Uri Server, long SentAt, HttpStatusCode Status, string Body);
 }

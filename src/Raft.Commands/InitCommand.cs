@@ -26,7 +26,7 @@ internal static class InitCommand
                 BackupCommands.TargetsOf(urls, []),
                 ("force", parsed.GetValue(force) ? "true" : null),
                 ("ignore-archive", parsed.GetValue(ignoreArchive) ? "true" : null));
-            using var servers = new FailoverHttpClient(urls, RequestTimeout);
+            using var servers = options.ServersOf(parsed, RequestTimeout);
             var response = await SendAsync(servers, path, TimeSpan.FromSeconds(parsed.GetValue(wait)), cancellationToken);
             if (response["error"] is { } error)
             {

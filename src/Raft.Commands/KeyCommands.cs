@@ -10,9 +10,13 @@ namespace Raft.Commands;
 /// </summary>
 internal static class KeyCommands
 {
+    private const string Id = "id: ";
     private const string Event = "event: ";
     private const string Data = "data: ";
     private const long MaxTimeToLiveSeconds = 3650 * TimeSpan.SecondsPerDay;
+
+    // A server sends an event every ten seconds, even if no key changes.
+    private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -140,53 +144,76 @@ internal static class KeyCommands
         return ExitCode.Success;
     }
 
-    /// <summary>Reads the stream of server-sent events line by line, and prints each change as it arrives.</summary>
+    /// <summary>Prints each change as it arrives. If the server falls silent, the watch resumes at one that responds.</summary>
     private static async Task<int> WatchAsync(
         ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellationToken)
     {
         using var servers = options.ServersOf(parsed);
-        using var response = await servers.SendAsync(
-            HttpMethod.Get, $"watch?prefix={prefix}", cancellationToken: cancellationToken);
-        if (!response.IsSuccessStatusCode)
+        while (!cancellationToken.IsCancellationRequested)
         {
-            return await ReportErrorAsync(parsed, response, cancellationToken);
+            using var response = await servers.SendAsync(
+                HttpMethod.Get, $"watch?prefix={prefix}", cancellationToken: cancellationToken);
+            if (!response.IsSuccessStatusCode)
+            {
+                return await ReportErrorAsync(parsed, response, cancellationToken);
+            }
+
+            using var events = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
+            try
+            {
+                await parsed.Error().WriteLineAsync(await PrintEventsAsync(events));
+                return ExitCode.Failure;
+            }
+            catch (OperationCanceledException)
+            {
+                // The server is silent, or Ctrl-C has ended the watch in the normal way.
+            }
         }
 
-        var output = parsed.Output();
-        var error = parsed.Error();
-        try
+        return ExitCode.Success;
+
+        // Returns the reason why the stream has ended.
+        async Task<string> PrintEventsAsync(StreamReader events)
         {
-            using var events = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
             var kind = string.Empty;
-            while (await events.ReadLineAsync(cancellationToken) is { } line)
+            string? id = null;
+            while (await ReadLineAsync(events, cancellationToken) is { } line)
             {
-                if (line.StartsWith(Event, StringComparison.Ordinal))
+                if (line.StartsWith(Id, StringComparison.Ordinal))
+                {
+                    id = line[Id.Length..];
+                }
+                else if (line.StartsWith(Event, StringComparison.Ordinal))
                 {
                     kind = line[Event.Length..];
                 }
-                else if (line.StartsWith(Data, StringComparison.Ordinal) && kind != "progress")
+                else if (line.StartsWith(Data, StringComparison.Ordinal))
                 {
-                    using var change = JsonDocument.Parse(line[Data.Length..]);
-                    if (kind is not ("put" or "delete"))
+                    var change = JsonElement.Parse(line[Data.Length..]);
+                    if (kind is "put" or "delete")
                     {
-                        await error.WriteLineAsync(GetString(change.RootElement, "reason"));
-                        return ExitCode.Failure;
+                        await parsed.Output().WriteLineAsync(
+                            parsed.GetValue(options.AsJson) ? line[Data.Length..] : DescribeChange(change));
+                        await parsed.Output().FlushAsync(cancellationToken);
+                    }
+                    else if (kind != "progress")
+                    {
+                        return GetString(change, "reason");
                     }
 
-                    await output.WriteLineAsync(
-                        parsed.GetValue(options.AsJson) ? line[Data.Length..] : DescribeChange(change.RootElement));
-                    await output.FlushAsync(cancellationToken);
+                    servers.SetHeader("Last-Event-ID", id);
                 }
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // Ctrl-C is the normal way to end a watch.
-            return ExitCode.Success;
-        }
 
-        await error.WriteLineAsync("the server closed the watch; further changes are missed until you watch again");
-        return ExitCode.Failure;
+            return "the server closed the watch; further changes are missed until you watch again";
+        }
+    }
+
+    private static async Task<string?> ReadLineAsync(StreamReader events, CancellationToken cancellationToken)
+    {
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        silence.CancelAfter(WatchTimeout);
+        return await events.ReadLineAsync(silence.Token);
     }
 
     private static string DescribeChange(JsonElement change)

@@ -9,6 +9,7 @@ namespace Raft.Commands;
 internal static class LockCommand
 {
     private const int DefaultTimeToLive = 15;
+    private const int MaxTimeToLive = 86_400;
 
     public static CliCommand Create(ServerOptions options)
     {
@@ -20,7 +21,7 @@ internal static class LockCommand
         };
         var wait = CommandHelpers.Number("--wait", "Seconds to wait for the lock. Default: 0", 0, int.MaxValue);
         var ttl = CommandHelpers.Number(
-            "--ttl", $"Seconds until the lock expires if this machine fails. Default: {DefaultTimeToLive}", 1, int.MaxValue);
+            "--ttl", $"Seconds until the lock expires if this machine fails. Default: {DefaultTimeToLive}", 1, MaxTimeToLive);
         var command = new CliCommand("run", "NAME -- COMMAND: run a command while holding a lock; kill it if the lock is lost")
         {
             name, childCommand, wait, ttl,
@@ -29,12 +30,13 @@ internal static class LockCommand
         {
             // Require --, because the parser would otherwise treat the child command's options as our own.
             var commandLine = parsed.GetRequiredValue(childCommand);
-            if (parsed.Tokens.SkipWhile(static token => token.Type != TokenType.DoubleDash).Count() != commandLine.Length + 1)
+            if (parsed.Tokens.SkipWhile(static token => token.Type != TokenType.DoubleDash).Count() != commandLine.Length + 1
+                || string.IsNullOrWhiteSpace(commandLine[0]))
             {
                 throw new UsageException("use lock run NAME -- COMMAND, such as lock run backup -- ./backup.sh /data");
             }
 
-            using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
+            using var client = ServerClient.Create(Timeout.InfiniteTimeSpan, options.VariablesOf(parsed));
             var timeToLive = TimeSpan.FromSeconds(parsed.GetValue(ttl) ?? DefaultTimeToLive);
             var httpLock = new HttpLock(client, options.UrlsOf(parsed), parsed.GetRequiredValue(name), timeToLive);
             if (await httpLock.TryAcquireAsync(TimeSpan.FromSeconds(parsed.GetValue(wait) ?? 0)) is { } reason)

@@ -37,7 +37,7 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                     + "To remove a server from one group, use 'member remove'");
             }
 
-            using var server = new FailoverHttpClient([url], ServerOptions.MembershipChangeTimeout);
+            using var server = options.ServersOf(parsed);
             using var preparing = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var scale = parsed.GetValue(statefulSet) is { } name ? StatefulSetScale.InPod(name) : null;
             var preparation = new PrepareStopCommand(server, parsed.Output(), preparing.Token)

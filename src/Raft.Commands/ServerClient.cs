@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using Raft.Actors.Transport.Identity;
 
 namespace Raft.Commands;
@@ -16,13 +17,22 @@ internal static class ServerClient
 {
     public const string TokenVariable = "RAFT_HTTP_TOKEN";
     public const string AuthorityVariable = "Raft__Tls__Authority";
+    public const string AllowsHttpVariable = "RAFT_ALLOW_HTTP";
     private const string CertificateVariable = "Raft__Tls__Certificate";
     private const string PasswordVariable = "Raft__Tls__Password";
+
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>Returns whether a value of <see cref="AllowsHttpVariable"/> turns it on.</summary>
+    public static bool IsOn(string? value) => value?.Trim().ToUpperInvariant() is "TRUE" or "ON" or "1";
+
+    /// <summary>Returns whether a request for a URL would cross the network unencrypted.</summary>
+    public static bool IsExposed(Uri url) => url is { Scheme: "http", IsLoopback: false };
 
     /// <summary>Creates an HTTP client.</summary>
     /// <param name="timeout">The request timeout.</param>
     /// <param name="environment">Looks up an environment variable; null to use this process's environment.</param>
-    /// <exception cref="HttpRequestException">A certificate file is unusable; the message names its variable.</exception>
+    /// <exception cref="HttpRequestException">A certificate or the token is unusable; the message names it.</exception>
     public static HttpClient Create(TimeSpan timeout, Func<string, string?>? environment = null)
     {
         environment ??= Environment.GetEnvironmentVariable;
@@ -44,16 +54,26 @@ internal static class ServerClient
                 [X509CertificateLoader.LoadPkcs12FromFile(file, Variable(PasswordVariable))]);
         }
 
-        var handler = new SocketsHttpHandler { SslOptions = tls, Proxy = new ExceptLoopback(HttpClient.DefaultProxy) };
-        var client = new HttpClient(new RaftResponseGuard(handler)) { Timeout = timeout };
-        if (Variable(TokenVariable) is { } token)
+        var token = Variable(TokenVariable);
+        if (token is not null && token.AsSpan().ContainsAnyExceptInRange(' ', '~'))
         {
-            client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+            throw new HttpRequestException(
+                $"{TokenVariable} contains a line break or a character that is not printable ASCII; set it to the token alone");
         }
 
+        var handler = new SocketsHttpHandler
+        {
+            SslOptions = tls,
+            Proxy = new ExceptLoopback(HttpClient.DefaultProxy),
+            ConnectTimeout = ConnectTimeout,
+            AllowAutoRedirect = false,
+        };
+        var redirects = new LeaderRedirects(handler, allowsHttp: token is null || IsOn(Variable(AllowsHttpVariable)));
+        var client = new HttpClient(new RaftResponseGuard(redirects)) { Timeout = timeout };
+        client.DefaultRequestHeaders.Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token);
         return client;
 
-        string? Variable(string name) => environment(name) is { Length: > 0 } value ? value : null;
+        string? Variable(string name) => environment(name)?.Trim() is { Length: > 0 } value ? value : null;
     }
 
     private static void Read(string variable, string file, Action<string> read)
@@ -73,7 +93,8 @@ internal static class ServerClient
     private static bool IsAccepted(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         errors == SslPolicyErrors.None
         || (errors == SslPolicyErrors.RemoteCertificateNameMismatch
-            && sender is SslStream { TargetHostName: "localhost" or "127.0.0.1" or "::1" }
+            && sender is SslStream { TargetHostName: var host }
+            && (host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address)))
             && certificate is X509Certificate2 presented
             && !CertificateIdentity.Of(presented, listed: []).Servers.IsEmpty);
 
@@ -89,6 +110,57 @@ internal static class ServerClient
         public Uri? GetProxy(Uri destination) => proxy.GetProxy(destination);
 
         public bool IsBypassed(Uri host) => host.IsLoopback || proxy.IsBypassed(host);
+    }
+
+    /// <summary>
+    /// Follows a follower's redirect to its leader, and refuses any other. .NET would follow all, drop the token, and turn a POST
+    /// into a GET at a 301 or 302.
+    /// </summary>
+    private sealed class LeaderRedirects(HttpMessageHandler inner, bool allowsHttp) : DelegatingHandler(inner)
+    {
+        // During an election, two servers may name each other. The last response then says which leader it knows.
+        private const int MaxRedirects = 5;
+
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            for (var redirects = 0; ; redirects++)
+            {
+                var response = await base.SendAsync(request, cancellationToken);
+                if ((int)response.StatusCode / 100 != 3 || response.Headers.Location is not { } location
+                    || redirects == MaxRedirects)
+                {
+                    return response;
+                }
+
+                using (response)
+                {
+                    var source = request.RequestUri!;
+                    var target = new Uri(source, location);
+                    var obstacle = await NamesLeaderAsync(response, cancellationToken)
+                        ? FindExposure(source, target)
+                        : "which is not a follower's redirect to its leader; give --url the scheme, host and MapRaft prefix at "
+                            + "which the Raft endpoints respond themselves";
+                    request.RequestUri = obstacle is null ? target : throw new HttpRequestException(
+                        $"{source} redirects to {target}, {obstacle}", inner: null, response.StatusCode);
+                }
+            }
+        }
+
+        private static async Task<bool> NamesLeaderAsync(HttpResponseMessage response, CancellationToken cancellationToken) =>
+            response.StatusCode == HttpStatusCode.TemporaryRedirect
+            && response.Content.Headers.ContentType is { MediaType: "application/json" }
+            && JsonElement.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken))
+                is { ValueKind: JsonValueKind.Object } body
+            && body.TryGetProperty("leader", out _);
+
+        private string? FindExposure(Uri source, Uri target) => target.Scheme switch
+        {
+            "http" when source.Scheme == "https" => "which has no TLS; use https:// in the servers' host.http-addresses",
+            _ when IsExposed(target) && !allowsHttp =>
+                $"which would carry the token in {TokenVariable} in clear text; if you trust the network, pass --allow-http",
+            _ => null,
+        };
     }
 
     /// <summary>
@@ -109,10 +181,17 @@ internal static class ServerClient
 
             using (response)
             {
+                var remedy = response.StatusCode switch
+                {
+                    HttpStatusCode.RequestEntityTooLarge =>
+                        "a proxy limits the size of requests, so raise its limit, or contact a server directly",
+                    HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout =>
+                        "a proxy got no response from the server, so check that server and the proxy's timeout",
+                    _ => "an application's URL must include the MapRaft prefix, such as /raft",
+                };
                 throw new HttpRequestException(
                     $"{request.RequestUri} returned {(int)response.StatusCode} with "
-                    + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints; an "
-                    + "application's URL must include the MapRaft prefix, such as /raft",
+                    + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints; {remedy}",
                     inner: null,
                     response.StatusCode);
             }

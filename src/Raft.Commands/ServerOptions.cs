@@ -8,8 +8,10 @@ namespace Raft.Commands;
 internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environment)
 {
     private const string Variable = "RAFT_URL";
-    private const string AllowsHttpVariable = "RAFT_ALLOW_HTTP";
+    private const string AllowsHttpVariable = ServerClient.AllowsHttpVariable;
     private const string DefaultUrl = "http://127.0.0.1:8080";
+
+    private static readonly char[] Blanks = [' ', '\t', '\r', '\n'];
 
     // The command waits slightly longer than the server, so that it receives the server's own timeout error with its reason.
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
@@ -59,15 +61,16 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     {
         var (source, texts) = parsed.All(Urls) is [_, ..] optionValues
             ? (Urls.Name, optionValues)
-            : (Variable, environment.GetValueOrDefault(Variable, DefaultUrl).Split(' ', StringSplitOptions.RemoveEmptyEntries));
+            : (Variable, environment.GetValueOrDefault(Variable, "").Split(Blanks, StringSplitOptions.RemoveEmptyEntries));
         ImmutableArray<Uri> urls =
         [
             .. texts.DefaultIfEmpty(DefaultUrl).Select(text =>
-                Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
+                Uri.TryCreate(text.Trim().TrimEnd('/') + "/", UriKind.Absolute, out var url)
+                && url is { Scheme: "http" or "https", Query: "", Fragment: "" }
                     ? WithGroup(url, parsed.GetValue(Group))
                     : throw new UsageException($"{source} '{text}' is not a URL such as {DefaultUrl}")),
         ];
-        if (environment.GetValueOrDefault(ServerClient.TokenVariable) is { Length: > 0 })
+        if (!string.IsNullOrWhiteSpace(environment.GetValueOrDefault(ServerClient.TokenVariable)))
         {
             RequireEncryption(parsed, urls, $"the token in {ServerClient.TokenVariable}");
         }
@@ -79,7 +82,15 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     /// <exception cref="UsageException">There is such a URL, and the operator has not allowed it.</exception>
     public void RequireEncryptionOfData(ParseResult parsed) => RequireEncryption(parsed, UrlsOf(parsed), "the data");
 
-    public FailoverHttpClient ServersOf(ParseResult parsed) => new(UrlsOf(parsed));
+    /// <summary>Returns a client for the command's servers.</summary>
+    /// <param name="parsed">The parsed command line.</param>
+    /// <param name="timeout">The timeout for a response's headers; null for that of a membership change.</param>
+    public FailoverHttpClient ServersOf(ParseResult parsed, TimeSpan? timeout = null) =>
+        new(UrlsOf(parsed), timeout ?? MembershipChangeTimeout, VariablesOf(parsed));
+
+    /// <summary>Returns the variables for <see cref="ServerClient"/>, which the command line overrides.</summary>
+    public Func<string, string?> VariablesOf(ParseResult parsed) =>
+        name => name == AllowsHttpVariable && parsed.GetValue(AllowsHttp) ? "true" : environment.GetValueOrDefault(name);
 
     /// <summary>Sets a command's action to send one request and print the response.</summary>
     /// <param name="command">The command, with its arguments and options.</param>
@@ -100,7 +111,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
             return [named];
         }
 
-        using var servers = new FailoverHttpClient(UrlsOf(parsed), MembershipChangeTimeout);
+        using var servers = ServersOf(parsed);
         var all = (await servers.GetJsonAsync("/groups", cancellationToken))["groups"]!.AsArray()
             .Select(static group => (string)group!["name"]!)
             .ToList();
@@ -119,7 +130,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
                 return await RequestAsync(parsed, (request.Method, request.Path), timeout, cancellationToken);
             }
 
-            using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
+            using var servers = ServersOf(parsed, timeout + Margin);
             return await request.SendToAllAsync(servers, groups, parsed, parsed.GetValue(AsJson), cancellationToken);
         });
         return command;
@@ -129,15 +140,14 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     private async Task<int> RequestAsync(
         ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
+        using var servers = ServersOf(parsed, timeout + Margin);
         return await servers.SendAndPrintAsync(parsed, request.Method, request.Path, cancellationToken: cancellationToken);
     }
 
     private void RequireEncryption(ParseResult parsed, ImmutableArray<Uri> urls, string secret)
     {
-        var isAllowed = parsed.GetValue(AllowsHttp)
-            || environment.GetValueOrDefault(AllowsHttpVariable)?.ToUpperInvariant() is "TRUE" or "ON" or "1";
-        if (!isAllowed && urls.FirstOrDefault(static url => url is { Scheme: "http", IsLoopback: false }) is { } exposed)
+        var isAllowed = ServerClient.IsOn(VariablesOf(parsed)(AllowsHttpVariable));
+        if (!isAllowed && urls.FirstOrDefault(ServerClient.IsExposed) is { } exposed)
         {
             throw new UsageException(
                 $"http://{exposed.Authority} would carry {secret} in clear text; use https://, or run this on the server's own "

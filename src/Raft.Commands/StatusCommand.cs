@@ -23,7 +23,7 @@ internal static class StatusCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var urls = options.UrlsOf(parsed);
-            using var servers = new FailoverHttpClient(urls, Timeout);
+            using var servers = options.ServersOf(parsed, Timeout);
             var path = FailoverHttpClient.GroupOf(urls[0]) is { } group ? $"/cluster?group={group}" : "/cluster";
             var asJson = parsed.GetValue(options.AsJson);
             if (parsed.GetValue(watch) && !asJson)

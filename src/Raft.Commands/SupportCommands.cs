@@ -12,6 +12,8 @@ internal static class SupportCommands
     // undetected once in 2,187 times.
     private const int IdentityProbes = 8;
 
+    private static readonly TimeSpan BundleTimeout = TimeSpan.FromSeconds(15);
+
     private static readonly (string Name, string Path)[] Parts =
     [
         ("status.json", "status"), ("members.json", "members"), ("health.json", "health"), ("history.json", "dashboard"),
@@ -45,30 +47,17 @@ internal static class SupportCommands
         ServerOptions options, ParseResult parsed, string file, CancellationToken cancellationToken)
     {
         var urls = options.UrlsOf(parsed);
-        foreach (var url in urls)
-        {
-            await RequireSingleServerAsync(url, cancellationToken);
-        }
-
+        var variables = options.VariablesOf(parsed);
+        var collected = await Task.WhenAll(urls.Select(url => CollectAsync(url, variables, cancellationToken)));
         await using var written = PrivateFiles.CreateStandalone(file);
         await using var bundle = new ZipArchive(written, ZipArchiveMode.Create);
-        foreach (var url in urls)
+        foreach (var (url, texts) in urls.Zip(collected))
         {
-            using var server = new FailoverHttpClient([url]);
-            foreach (var (name, path) in Parts)
+            foreach (var ((name, _), content) in Parts.Zip(texts))
             {
                 await using var part = await bundle.CreateEntry($"{url.Host}-{url.Port}/{name}").OpenAsync(cancellationToken);
                 await using var text = new StreamWriter(part);
-                try
-                {
-                    using var response = await server.SendAsync(HttpMethod.Get, path, cancellationToken: cancellationToken);
-                    await text.WriteAsync(await response.Content.ReadAsStringAsync(cancellationToken));
-                }
-                catch (HttpRequestException exception)
-                {
-                    // Record the failure, because an unreachable server is relevant to the bug report.
-                    await text.WriteLineAsync(exception.Message);
-                }
+                await text.WriteAsync(content);
             }
         }
 
@@ -76,13 +65,37 @@ internal static class SupportCommands
         return ExitCode.Success;
     }
 
+    /// <summary>Returns a server's parts. All requests overlap, so that silent servers cost one timeout.</summary>
+    private static async Task<string[]> CollectAsync(
+        Uri url, Func<string, string?> variables, CancellationToken cancellationToken)
+    {
+        using var probed = new FailoverHttpClient([url], BundleTimeout, variables);
+        using var server = new FailoverHttpClient([url], BundleTimeout, variables);
+        var parts = Task.WhenAll(Parts.Select(part => ReadPartAsync(server, part.Path, cancellationToken)));
+        await Task.WhenAll(RequireSingleServerAsync(probed, url, cancellationToken), parts);
+        return await parts;
+    }
+
+    private static async Task<string> ReadPartAsync(FailoverHttpClient server, string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var response = await server.SendAsync(HttpMethod.Get, path, cancellationToken: cancellationToken);
+            return await response.Content.ReadAsStringAsync(cancellationToken);
+        }
+        catch (HttpRequestException exception)
+        {
+            // Record the failure, because an unreachable server is relevant to the bug report.
+            return exception.Message + Environment.NewLine;
+        }
+    }
+
     /// <summary>
     /// Rejects the URL of a load balancer, because the bundle would attribute the logs and settings of several servers to
     /// one.
     /// </summary>
-    private static async Task RequireSingleServerAsync(Uri url, CancellationToken cancellationToken)
+    private static async Task RequireSingleServerAsync(FailoverHttpClient server, Uri url, CancellationToken cancellationToken)
     {
-        using var server = new FailoverHttpClient([url]);
         var ids = new SortedSet<string>(StringComparer.Ordinal);
         for (var probe = 0; probe < IdentityProbes && await ServerIdAsync(server, cancellationToken) is { } id; probe++)
         {

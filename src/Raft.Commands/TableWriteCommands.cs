@@ -105,7 +105,7 @@ internal sealed class TableWriteCommands(ServerOptions options)
     private async Task<int> WriteAsync(ParseResult parsed, IEnumerable<SourcedRow> rows, CancellationToken cancellationToken)
     {
         var urls = options.UrlsOf(parsed);
-        using var client = new FailoverHttpClient(urls, ServerOptions.MembershipChangeTimeout);
+        using var client = options.ServersOf(parsed);
         var query = DataOptions.ToQuery(parsed, _dryRun, _keepUnknown);
         var upload = new RowUpload(client, FailoverHttpClient.GroupOf(urls[0]) is not null, query, parsed.Error());
         try

@@ -13,7 +13,7 @@ internal static class UpgradeCommands
         finish.SetAction(async (parsed, cancellationToken) =>
         {
             var groups = await options.GroupsOfAsync(parsed, cancellationToken);
-            using var servers = new FailoverHttpClient(options.UrlsOf(parsed), Timeout);
+            using var servers = options.ServersOf(parsed, Timeout);
 
             // One group at the new level would end the rollback of the whole process, so all are checked first.
             var obstacles = (await servers.GetJsonAsync("/cluster", cancellationToken))["groups"]!.AsArray().OfType<JsonNode>()

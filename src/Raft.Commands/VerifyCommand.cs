@@ -14,7 +14,7 @@ internal static class VerifyCommand
         var command = new CliCommand("verify", "Compare the replicas' states; fails unless all are equal") { source };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            using var servers = options.ServersOf(parsed);
+            using var servers = options.ServersOf(parsed, Timeout.InfiniteTimeSpan);
             var sourceServer = parsed.GetValue(source);
             var query = sourceServer is null ? null : $"?source={Uri.EscapeDataString(sourceServer)}";
             var groups = await options.GroupsOfAsync(parsed, cancellationToken);
