@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Raft.Actors.Common;
 using Raft.Actors.Transport.Identity;
 using Raft.Settings;
 
@@ -121,9 +122,9 @@ internal sealed class UserList(ImmutableArray<User> users)
         {
             try
             {
-                token = File.ReadAllText(file.GetString()).Trim();
+                token = TextFile.Read(file.GetString()).Trim();
             }
-            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
             {
                 throw new RaftConfigurationException(
                     $"{Section}.{name}.token-file = '{file.GetString()}': failed to read the file: "
@@ -136,7 +137,14 @@ internal sealed class UserList(ImmutableArray<User> users)
             return [];
         }
 
-        if (token.StartsWith(HashPrefix, StringComparison.Ordinal))
+        if (token.Any(char.IsControl))
+        {
+            throw new RaftConfigurationException(
+                $"{Section}.{name}: the token contains a line break or another control character, which no client can send; "
+                + "give only the token, in UTF-8");
+        }
+
+        if (token.StartsWith(HashPrefix, StringComparison.OrdinalIgnoreCase))
         {
             var hash = new byte[SHA256.HashSizeInBytes];
             var hex = token.AsSpan(HashPrefix.Length);

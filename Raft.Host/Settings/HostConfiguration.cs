@@ -19,6 +19,7 @@ internal static class HostConfiguration
     /// <exception cref="RaftConfigurationException">A value is malformed; the message names its key.</exception>
     public static Config Apply(Config hocon, IConfiguration configuration)
     {
+        SettingValues.RequireValidText(configuration.GetSection("Host"));
         var config = ServerConfiguration.WithRaftSection(hocon, configuration);
         var scheme = AddressScheme.Of(config);
         var lines = Lines(configuration.GetSection("Host"), "host", NodeConfiguration.Defaults().GetValue("host"), scheme)
@@ -60,7 +61,7 @@ internal static class HostConfiguration
 
     private static string SeedAddress(string seed, string scheme) =>
         seed.Split(':') is [_, .., var port] && ushort.TryParse(port, out _)
-        ? $"{scheme}://{ServerConfiguration.SystemName}@{seed}"
+        ? IpSpelling.OfAddress("Host:Seeds", $"{scheme}://{ServerConfiguration.SystemName}@{seed}")
         : throw new RaftConfigurationException($"Host:Seeds has '{seed}'; use host:port,host:port,…");
 
     // The error omits the value, to keep tokens out of the log.
@@ -68,7 +69,7 @@ internal static class HostConfiguration
         ? $"host.http.users {{ {Quote(name)} {{ role = {Quote(role)}, token = {Quote(token)} }} }}"
         : throw new RaftConfigurationException("Host:Http:Users is malformed; use name:role:token,…");
 
-    private static string AkkaLevelOf(string level) => level.ToUpperInvariant() switch
+    private static string AkkaLevelOf(string level) => level.Trim().ToUpperInvariant() switch
     {
         "TRACE" or "DEBUG" => "DEBUG",
         "INFORMATION" => "INFO",

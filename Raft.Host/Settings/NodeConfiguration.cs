@@ -132,7 +132,9 @@ internal sealed record NodeConfiguration(
     /// </summary>
     private static Config WithMachineName(Config config)
     {
-        if (!config.GetBoolean("raft.discovery.enabled", false))
+        if (!RaftSettingsReader.ReadValue(
+            config.WithFallback(RaftSettings.DefaultConfig()), "raft.discovery.enabled", SettingType.Boolean,
+            static value => value.GetBoolean()))
         {
             return config;
         }
@@ -144,7 +146,7 @@ internal sealed record NodeConfiguration(
         }
 
         var needsPublicHost = config.GetString($"{Tcp}.public-hostname", string.Empty).Length == 0
-            && config.GetString($"{Tcp}.hostname", string.Empty) is "" or "0.0.0.0" or "::" or "[::]";
+            && ReadHost(config, "hostname") is "" or "0.0.0.0" or "[::]";
         return needsPublicHost
             ? ConfigurationFactory.ParseString($"{Tcp}.public-hostname = {name}").WithFallback(config)
             : config;
@@ -159,8 +161,8 @@ internal sealed record NodeConfiguration(
     {
         var raft = groups.FirstOrDefault(static group => OwnAddress(group) is not null) ?? groups[0];
         var ownAddress = OwnAddress(raft);
-        bindHost = config.GetString($"{Tcp}.hostname", string.Empty);
-        var publicHost = config.GetString($"{Tcp}.public-hostname", string.Empty);
+        bindHost = ReadHost(config, "hostname");
+        var publicHost = ReadHost(config, "public-hostname");
         if (bindHost.Length == 0)
         {
             bindHost = publicHost.Length > 0 ? publicHost : ownAddress?.Host ?? throw new RaftConfigurationException(
@@ -170,7 +172,7 @@ internal sealed record NodeConfiguration(
 
         if (publicHost.Length == 0)
         {
-            publicHost = bindHost is "0.0.0.0" or "::" or "[::]" ? ownAddress?.Host ?? throw new RaftConfigurationException(
+            publicHost = bindHost is "0.0.0.0" or "[::]" ? ownAddress?.Host ?? throw new RaftConfigurationException(
                 $"{Tcp}.hostname = '{bindHost}' is not an address at which others can reach this server; "
                 + "set public-hostname (Raft__Address)") : bindHost;
         }
@@ -214,6 +216,9 @@ internal sealed record NodeConfiguration(
             }
         }
     }
+
+    private static string ReadHost(Config config, string key) =>
+        IpSpelling.OfHost($"{Tcp}.{key}", config.GetString($"{Tcp}.{key}", string.Empty));
 
     private static Address? OwnAddress(RaftSettings raft) =>
         raft.InitialConfiguration.Find(raft.ServerId) is { } server ? Address.Parse(server.Address) : null;

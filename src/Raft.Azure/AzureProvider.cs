@@ -61,5 +61,5 @@ internal sealed class AzureProvider : IBucketProvider
     private static string WithoutQuery(Uri address) => address.GetLeftPart(UriPartial.Path).TrimEnd('/');
 
     private static string? Variable(string name) =>
-        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+        Environment.GetEnvironmentVariable(name)?.Trim() is { Length: > 0 } value ? value : null;
 }

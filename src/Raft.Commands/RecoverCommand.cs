@@ -1,7 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
-using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Commands.Offline;
@@ -49,7 +47,7 @@ internal static class RecoverCommand
             var next = (parsed.GetValue(servers), parsed.GetValue(peers)) switch
             {
                 ({ } list, null) => FromList(list, config),
-                (null, { } file) => FromFile(file),
+                (null, { } file) => PeersFile.Read(file),
                 _ => throw new UsageException(
                     "recover needs the new configuration: either --servers n1@host:port,... or --peers FILE"),
             };
@@ -125,34 +123,6 @@ internal static class RecoverCommand
         return plan;
     }
 
-    /// <summary>
-    /// Reads servers from a file: <c>[{ "id": "n1", "address": "akka.tcp://raft@host:port", "suffrage": "voter" }, …]</c>.
-    /// </summary>
-    /// <exception cref="RaftConfigurationException">The file cannot be read or has another form.</exception>
-    internal static Configuration FromFile(string file)
-    {
-        try
-        {
-            var servers = JsonSerializer.Deserialize<List<PeerEntry>>(File.ReadAllText(file), JsonSerializerOptions.Web) ?? [];
-            return new Configuration([.. servers.Select(static server => new Server(
-                new ServerId(server.Id),
-                Address.TryParse(server.Address, out var address) && address.Host is not null && address.Port is not null
-                    ? server.Address
-                    : throw new ArgumentException($"'{server.Address}' is not an address such as akka.tcp://raft@10.0.0.1:4053"),
-                server.Suffrage switch
-                {
-                    null or "voter" => Suffrage.Voter,
-                    "nonvoter" => Suffrage.Nonvoter,
-                    var other => throw new ArgumentException($"the suffrage '{other}' is unknown, use voter or nonvoter"),
-                }))]);
-        }
-        catch (Exception exception)
-            when (exception is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
-        {
-            throw new RaftConfigurationException($"the file '{file}': {exception.Message}", exception);
-        }
-    }
-
     /// <summary>Reads servers from a list, <c>n1@host:port,…</c>, in the form of Raft__Servers.</summary>
     private static Configuration FromList(string servers, Config config)
     {
@@ -169,6 +139,4 @@ internal static class RecoverCommand
         after    {plan.Next} (entry {plan.Index})
         term     {plan.TermBefore}, then {plan.Term}
         """);
-
-    private sealed record PeerEntry(string Id, string Address, string? Suffrage);
 }

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using System.Text.Unicode;
+using Raft.Actors.Common;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
 
@@ -22,18 +22,17 @@ internal static class RowFile
     /// <exception cref="IOException">The file cannot be read, or a line is malformed.</exception>
     public static IEnumerable<SourcedRow> Read(string file)
     {
-        // Latin-1 keeps every byte, so that invalid UTF-8 is refused with its line's number, and never replaced.
-        using var reader = new StreamReader(file, Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
+        using var reader = TextFile.Open(file);
         var size = reader.BaseStream.CanSeek ? reader.BaseStream.Length : 0;
         var bytes = 0L;
-        for (var number = 1L; reader.ReadLine() is { } line; number++)
+        for (var number = 1L; ReadLine(reader, file, number) is { } line; number++)
         {
-            bytes += line.Length + 1;
+            bytes = size > 0 ? reader.BaseStream.Position : bytes + line.Length + 1;
             if (!string.IsNullOrWhiteSpace(line))
             {
                 var source = $"{file}, line {number}";
                 var progress = new ProgressReport(bytes, size == 0 ? 0 : Math.Min(1, (double)bytes / size));
-                yield return new SourcedRow(Parse(Encoding.Latin1.GetBytes(line), source), source, progress);
+                yield return new SourcedRow(Parse(line, source), source, progress);
             }
         }
     }
@@ -95,14 +94,25 @@ internal static class RowFile
 
     private static (string?, string?, string?) IdentityOf(RowLine row) => (row.Group, row.Table, row.Key);
 
-    private static RowLine Parse(ReadOnlySpan<byte> line, string source)
+    private static string? ReadLine(StreamReader reader, string file, long number)
     {
-        var json = line.StartsWith(Encoding.UTF8.Preamble) ? line[Encoding.UTF8.Preamble.Length..] : line;
         try
         {
-            var row = Utf8.IsValid(json)
-                ? JsonSerializer.Deserialize<RowLine>(json, Options)
-                : throw new JsonException("it is not UTF-8");
+            return reader.ReadLine();
+        }
+        catch (DecoderFallbackException invalid)
+        {
+            // The reader decodes ahead of the line that it returns.
+            throw new IOException(
+                $"{file} is not UTF-8, in line {number} or shortly after it; {TextFile.EncodingRemedy}", invalid);
+        }
+    }
+
+    private static RowLine Parse(string line, string source)
+    {
+        try
+        {
+            var row = JsonSerializer.Deserialize<RowLine>(line, Options);
             _ = (row ?? new RowLine()).ToEdit();
             return row!;
         }

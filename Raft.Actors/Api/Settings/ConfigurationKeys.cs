@@ -58,10 +58,23 @@ internal static class ConfigurationKeys
     {
         var reference = (extensions ?? Config.Empty).WithFallback(RaftSettings.DefaultConfig());
         var defined = reference.GetValue("raft").GetObject();
-        return FindUnknownInSection(config, reference, "raft", UncheckedSections)
+        return FindMisspelledSections(config, "raft", "akka")
+            .AddRange(FindUnknownInSection(config, reference, "raft", UncheckedSections))
             .AddRange(config.HasPath("raft.servers") ? FindUnknownInServers(config.GetValue("raft.servers"), "raft.servers") : [])
             .AddRange(GroupSections.Sections(config).SelectMany(group => FindUnknownInGroup(group.Key, group.Value, defined)));
     }
+
+    /// <summary>
+    /// Finds the top-level keys that are meant for one of these sections, but that HOCON does not place there: <c>Raft</c> with a
+    /// capital, a whole path in quotes, or the name of an environment variable.
+    /// </summary>
+    public static ImmutableArray<UnknownKey> FindMisspelledSections(Config config, params string[] sections) =>
+    [
+        .. from key in config.Root?.GetObject()?.Items.Keys.AsEnumerable() ?? []
+           let path = key.Replace("__", ".", StringComparison.Ordinal).Replace(':', '.').ToLowerInvariant()
+           where !sections.Contains(key) && sections.Contains(path.Split('.')[0])
+           select new UnknownKey(key.Contains('.') ? HoconText.Quote(key) : key, path),
+    ];
 
     private static IEnumerable<UnknownKey> FindUnknownInGroup(string group, HoconValue section, HoconObject defined)
     {

@@ -137,7 +137,7 @@ internal sealed class DeclaredSetting
     // As everywhere in HOCON, on and off have synonyms.
     private object ParseChoice(string? text)
     {
-        var word = text switch { "true" or "yes" => "on", "false" or "no" => "off", _ => text };
+        var word = text?.ToLowerInvariant() switch { "true" or "yes" => "on", "false" or "no" => "off", var other => other };
         var name = Array.Find(Enum.GetNames(Field.FieldType), candidate => KeyOf(candidate) == word);
         return name is null ? throw RaftSettings.Invalid(Path, text, ChoiceRemedy()) : Enum.Parse(Field.FieldType, name);
     }

@@ -105,11 +105,11 @@ internal static class RaftSettingsReader
 
     private static string ValidateAddress(string text, string setting) =>
         Akka.Actor.Address.TryParse(text, out var address) && address.Host is not null && address.Port is not null
-            ? text
+            ? IpSpelling.OfAddress(setting, text)
             : throw new RaftConfigurationException(
                 $"{setting} = '{text}': must be an address such as akka.tcp://raft@10.0.0.1:4053");
 
-    private static Suffrage ParseSuffrage(string text, string setting) => text switch
+    private static Suffrage ParseSuffrage(string text, string setting) => text.ToLowerInvariant() switch
     {
         "voter" => Suffrage.Voter,
         "nonvoter" => Suffrage.Nonvoter,

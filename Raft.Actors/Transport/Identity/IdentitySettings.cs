@@ -53,7 +53,7 @@ internal sealed record IdentitySettings
         var raft = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
         var groups = GroupSections.Names(config);
         var files = ReadStrings(raft.GetValue("tls.authority"));
-        var mode = raft.GetString("tls.identities") switch
+        var mode = raft.GetString("tls.identities")?.ToLowerInvariant() switch
         {
             "auto" => files.IsEmpty ? IdentityMode.Off : IdentityMode.On,
             "log" => IdentityMode.Log,
@@ -72,7 +72,7 @@ internal sealed record IdentitySettings
         {
             Mode = mode,
             AuthorityFiles = files,
-            ClientsNeedNames = raft.GetString("tls.clients") switch
+            ClientsNeedNames = raft.GetString("tls.clients")?.ToLowerInvariant() switch
             {
                 "named" => true,
                 "any" => false,
@@ -133,7 +133,7 @@ internal sealed record IdentitySettings
 
     /// <summary>Parses the value of a setting that names a role.</summary>
     /// <exception cref="RaftConfigurationException">It names none.</exception>
-    public static Role ParseRole(string setting, string? text) => text switch
+    public static Role ParseRole(string setting, string? text) => text?.ToLowerInvariant() switch
     {
         "read" => Role.Read,
         "write" => Role.Write,

@@ -291,6 +291,11 @@ public sealed class SqliteStoppedServerTests : IDisposable
         "[ { \"id\": \"n1\", \"address\": \"akka.tcp://raft@a:1\" }, { \"id\": \"n1\", \"address\": \"akka.tcp://raft@a:2\" } ]",
         "listed twice")]
     [InlineData("[ { } ]", "is not a valid server id")]
+    [InlineData("""[{ "id": "n1", "address": "akka.tcp://raft@a:1", "non_voter": true }]""", "'non_voter'")]
+    [InlineData("""[{ "id": "n1", "address": "akka.tcp://raft@a:1", "suffrage": null }]""", "use voter or nonvoter")]
+    [InlineData("""[{ "id": "n1", "suffrage": "nonvoter", "Suffrage": "voter" }]""", "Duplicate property")]
+    [InlineData("""[{ "id": "n1", "address": "akka.tcp://raft@a:1", "Suffrage": "Nonvoter" }]""", "n1 is not a voter")]
+    [InlineData("[null]", "A server is null")]
     [InlineData("nonsense", "peers.json")]
     [InlineData("[]", "n1 is not a voter")]
     public async Task Recover_rejects_a_malformed_peers_file(string content, string reason)

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
+using Raft.Settings;
 
 namespace Raft.AspNetCore.Endpoints;
 
@@ -116,6 +117,15 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
             // The addresses of a group's servers differ only in host and port.
             var localAddress = ((ExtendedActorSystem)system).Provider.DefaultAddress;
             address = $"{localAddress.Protocol}://{localAddress.System}@{address}";
+        }
+
+        try
+        {
+            address = IpSpelling.OfAddress("address", address);
+        }
+        catch (RaftConfigurationException ambiguous)
+        {
+            throw Refused(ambiguous.Message);
         }
 
         return target.Parameter("suffrage") switch

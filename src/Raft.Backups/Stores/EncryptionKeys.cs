@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Raft.Actors.Common;
 
 namespace Raft.Backups.Stores;
 
@@ -40,7 +41,7 @@ internal sealed class EncryptionKeys
     {
         if (string.IsNullOrEmpty(file.Value))
         {
-            return text.Value?.ToUpperInvariant() switch
+            return text.Value?.Trim().ToUpperInvariant() switch
             {
                 null or "" => None,
                 "NONE" => Declined,
@@ -55,12 +56,17 @@ internal sealed class EncryptionKeys
 
         try
         {
-            return Parse(file.Name, File.ReadAllText(file.Value));
+            return Parse(file.Name, TextFile.Read(file.Value));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             // The error omits the path, because it may be a key under the wrong name.
-            var reason = failure is UnauthorizedAccessException ? "this user may not read it" : "it is missing or unreadable";
+            var reason = failure switch
+            {
+                UnauthorizedAccessException => "this user may not read it",
+                { InnerException: System.Text.DecoderFallbackException } => failure.Message,
+                _ => "it is missing or unreadable",
+            };
             throw new RaftConfigurationException($"{file.Name} must be the path of a file with the keys, but {reason}");
         }
     }

@@ -35,6 +35,11 @@ internal sealed class HoconSyntaxCheck
     public static void Require(string text, string file)
     {
         var check = new HoconSyntaxCheck(text, file);
+        if (text.Contains('\0'))
+        {
+            throw check.SyntaxError(1, "it has NUL characters, as UTF-16 without a byte order mark does; save it as UTF-8");
+        }
+
         check.SkipSpace();
         if (!check.IsAtEnd && check.Next == '{')
         {

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
+using Raft.Actors.Common;
 using Raft.Hosting;
 using Raft.Settings;
 
@@ -29,7 +30,13 @@ internal static class ServerConfiguration
         foreach (var (name, value) in environment.Where(
             static variable => variable.Value.Length > 0 && variable.Key.Contains("__")))
         {
-            variables[name.Replace("__", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal)] = value;
+            var key = name.Replace("__", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal);
+            var isOurs = key.ToUpperInvariant().Split(':')[0] is "RAFT" or "HOST";
+            if (!variables.TryAdd(key, value) && variables[key] != value && isOurs)
+            {
+                throw new RaftConfigurationException(
+                    $"the environment sets {name} twice, in different letter cases and to different values; remove one");
+            }
         }
 
         try
@@ -66,9 +73,13 @@ internal static class ServerConfiguration
             var text = string.Empty;
             try
             {
-                text = File.ReadAllText(file);
+                // Only \n ends a comment, which would otherwise swallow a file whose lines end with \r.
+                text = TextFile.Read(file).ReplaceLineEndings("\n");
                 HoconSyntaxCheck.Require(text, file);
-                fallback = ConfigurationFactory.ParseString(text).WithFallback(fallback);
+                var config = ConfigurationFactory.ParseString(text);
+                fallback = ConfigurationKeys.FindMisspelledSections(config, "raft", "host", "akka") is [var unknown, ..]
+                    ? throw new RaftConfigurationException($"the configuration file '{file}': {unknown}")
+                    : config.WithFallback(fallback);
             }
             catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
             {

@@ -41,6 +41,7 @@ internal sealed partial class SectionReader(
     /// <exception cref="RaftConfigurationException">A key is unknown, or a value is malformed.</exception>
     public Config Read()
     {
+        RequireValidText(root);
         var config = ConfigurationFactory.ParseString($"raft {Section(root, _reference, string.Empty, isGroupSection: false)}")
             .WithFallback(_fallback);
         return ListenSettings(config).WithFallback(config);
@@ -174,9 +175,9 @@ internal sealed partial class SectionReader(
             ? throw UnknownKey(unknown, fields)
             : Server(
                 section,
-                section["Id"] ?? section.Key,
-                section.Value ?? section["Address"],
-                section["Suffrage"]?.ToLowerInvariant());
+                section["Id"]?.Trim() ?? section.Key,
+                (section.Value ?? section["Address"])?.Trim(),
+                section["Suffrage"]?.Trim().ToLowerInvariant());
     }
 
     private string Server(IConfigurationSection section, string id, string? address, string? suffrage = null)
@@ -195,7 +196,7 @@ internal sealed partial class SectionReader(
         return Address.TryParse(whole, out var address) && address is { Host.Length: > 0, Port: >= 0 and <= ushort.MaxValue }
             && address.Protocol.StartsWith("akka.", StringComparison.Ordinal)
             && Uri.IsWellFormedUriString(whole, UriKind.Absolute)
-            ? address
+            ? address.WithHost(IpSpelling.OfHost(section.Path, address.Host))
             : throw new RaftConfigurationException($"{section.Path} = '{text}': use host and port, such as 10.0.0.1:4053");
     }
 

@@ -31,7 +31,18 @@ internal static partial class SettingValues
 
     public static string Text(IConfigurationSection section) => section.GetChildren().FirstOrDefault() is { } below
         ? throw new RaftConfigurationException($"{below.Path} is not a known setting; {section.Path} takes a single value")
-        : section.Value ?? string.Empty;
+        : section.Value?.Trim() ?? string.Empty;
+
+    /// <summary>Refuses a value in which .NET has replaced bytes that were not UTF-8.</summary>
+    /// <exception cref="RaftConfigurationException">A value of the section has such a replacement.</exception>
+    public static void RequireValidText(IConfigurationSection section)
+    {
+        if (section.AsEnumerable().FirstOrDefault(static setting => $"{setting.Key}{setting.Value}".Contains('\uFFFD'))
+            is { Key: { } key })
+        {
+            throw new RaftConfigurationException($"{key} has bytes that are not UTF-8; save the file that sets it as UTF-8");
+        }
+    }
 
     public static RaftConfigurationException InvalidValue(IConfigurationSection section, string rule) =>
         new($"{section.Path} = '{section.Value}': {rule}");
@@ -50,7 +61,7 @@ internal static partial class SettingValues
     };
 
     // A bare number is rejected, because it means days in .NET but milliseconds in HOCON.
-    private static string Duration(IConfigurationSection section) => Text(section) switch
+    private static string Duration(IConfigurationSection section) => Text(section).ToLowerInvariant() switch
     {
         var text when HoconDuration().IsMatch(text) => Quote(text),
         var text when TimeSpan.TryParseExact(text, ClockFormats, CultureInfo.InvariantCulture, out var span) =>
