@@ -131,8 +131,7 @@ internal sealed class WatchEndpoint(
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
         try
         {
-            context.Response.ContentType = "text/event-stream";
-            context.Response.Headers.CacheControl = "no-store";
+            StreamedResponse.Prepare(context, "text/event-stream");
             WriteProgress(context, from);
             await FlushAsync(context, end.Token);
             await StreamAsync(context, new Watcher(prefix) { From = from }, end.Token);

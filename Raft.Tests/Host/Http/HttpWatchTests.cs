@@ -32,6 +32,16 @@ public sealed class HttpWatchTests
         Assert.Equal("id: 6", (await NextAsync(again))[0]);
     }
 
+    [Fact]
+    public async Task Watch_tells_nginx_not_to_buffer_it()
+    {
+        await using var fixture = await StartAsync();
+
+        using var response = await fixture.Client.GetAsync("/watch?from=1", HttpCompletionOption.ResponseHeadersRead);
+
+        Assert.Equal(["no"], response.Headers.GetValues("X-Accel-Buffering"));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(8)]

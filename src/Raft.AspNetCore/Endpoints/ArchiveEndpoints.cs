@@ -1,5 +1,4 @@
 using System.Globalization;
-using Microsoft.AspNetCore.Http.Features;
 using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
@@ -112,8 +111,7 @@ internal static class ArchiveEndpoints
     {
         target.AllowOnly("groups", "time", "index", "timeline");
         BackupEndpoints.RequireProtection(context, archive);
-        context.Response.ContentType = "application/octet-stream";
-        context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+        StreamedResponse.Prepare(context, "application/octet-stream");
 
         // As in a backup, a later failure is the last record, and also cuts the response short.
         var options = new BackupOptions { Groups = GroupsOf(target) };
@@ -135,8 +133,7 @@ internal static class ArchiveEndpoints
     {
         target.AllowOnly("groups", "time", "index", "timeline", "replace", "no-save");
         var moment = MomentOf(target);
-        context.Response.ContentType = "application/octet-stream";
-        context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+        StreamedResponse.Prepare(context, "application/octet-stream");
         var records = new BackupWriter(context.Response.Body);
         var progress = new LatestProgress();
         var options = new RestoreOptions

@@ -130,9 +130,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
             Groups = target.Parameter("groups")?.Split(',') ?? [],
             AllowsStale = target.Parameter("stale") == "true",
         };
-        context.Response.ContentType = "application/octet-stream";
-        context.Response.Headers.CacheControl = "no-store";
-        context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+        StreamedResponse.Prepare(context, "application/octet-stream");
 
         // A later failure is the backup's last record. It also propagates, so that the web server logs it and cuts the
         // response short; otherwise a client such as curl would report success.
