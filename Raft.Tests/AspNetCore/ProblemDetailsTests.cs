@@ -107,6 +107,26 @@ public sealed class ProblemDetailsTests
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Bad_cursor_is_the_callers_error()
+    {
+        var builder = TestApplication.CreateBuilder("Production");
+        builder.Services.AddRaft(static raft => raft.AddGroup<Pager>("pager").UseTemporaryServer());
+        await using var app = builder.Build();
+        app.UseRaftProblemDetails();
+        app.MapGet("/{cursor}", static (string cursor, IRaftGroup group) => group.ReadAsync(new CountPage(cursor)));
+        await app.StartAsync();
+
+        foreach (var cursor in new[] { "junk", "a", "%21", "AAAAAAAAAAAAAAAAAAAAAB" })
+        {
+            var (status, body, _) = await app.GetAsync($"/{cursor}");
+
+            Assert.Equal(400, status);
+            Assert.Contains("cursor is malformed", $"{body["detail"]}", StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Properties_of_an_unmapped_exception_are_not_read()
     {
         var errors = new RaftErrorMap { CoversEndpoints = true }.Map<RejectedException>(403);
@@ -155,6 +175,13 @@ public sealed class ProblemDetailsTests
     public sealed record Write(bool IsBug) : IRaftCommand<long>;
 
     public sealed record Look(bool IsBug) : IRaftQuery<long>;
+
+    public sealed record CountPage(string Cursor) : IRaftQuery<int>;
+
+    public sealed class Pager : TypedStateMachine<Table<int, string>>
+    {
+        public Pager() => Query<CountPage, int>(count => State.Page(count.Cursor, limit: 1).Rows.Count);
+    }
 
     public sealed class Thrower : TypedStateMachine<long>
     {

@@ -69,6 +69,7 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
         await RefuseAsync("table rows Notes ann", "(string, integer)");
         await RefuseAsync("table rows notes", "only .state, Notes");
         await RefuseAsync("table rows Notes --cursor AAAA", "not a cursor");
+        await RefuseAsync("table history Notes ann,1 --cursor AAAA.3", "is not from the log");
 
         var file = Path.Combine(directory.Path, "backup");
         var live = Lines(await RunAsync("table export"));

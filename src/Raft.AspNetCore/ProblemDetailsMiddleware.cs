@@ -87,6 +87,13 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
             return problem;
         }
 
+        if (failed is { Outcome: RaftOutcome.NotDone, HandlerError: { } thrown } && thrown.Is<InvalidCursorException>())
+        {
+            problem.Status = StatusCodes.Status400BadRequest;
+            problem.Detail = thrown.Message;
+            return problem;
+        }
+
         var status = StatusOf(failure);
         var level = status switch
         {

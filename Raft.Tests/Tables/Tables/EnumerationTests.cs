@@ -89,7 +89,8 @@ public sealed class EnumerationTests
         ];
 
         Assert.All(
-            others, page => Assert.Contains("another range", Assert.Throws<ArgumentException>(() => page(cursor, 1)).Message));
+            others,
+            page => Assert.Contains("another range", Assert.Throws<InvalidCursorException>(() => page(cursor, 1)).Message));
         Assert.Equal(8, yard.ByRank.From(5).Before(30).Page(cursor, 1).Rows[0].Key);
     }
 

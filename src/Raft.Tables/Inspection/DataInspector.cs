@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
@@ -72,10 +73,18 @@ internal sealed class DataInspector(ReplicaContext replica, AppliedState state, 
     private ChainPosition FindStart(DataQuery query)
     {
         var head = new ChainPosition(replica.Settings.Group, state.LastApplied, state.Sessions.Head);
-        var start = query.After is null ? head : DataFormat.Read<ChainPosition>(query.After);
-        return start.Group == head.Group && start.Index <= head.Index
-            ? start
-            : throw new FormatException($"the cursor is not from the log of '{head.Group}'; start again without it");
+        var reason = $"the cursor is not from the log of '{head.Group}'; start again without it";
+        try
+        {
+            var start = query.After is null ? head : DataFormat.Read<ChainPosition?>(query.After);
+            return start is not null && start.Group == head.Group && start.Index <= head.Index
+                ? start
+                : throw new FormatException(reason);
+        }
+        catch (JsonException malformed)
+        {
+            throw new FormatException(reason, malformed);
+        }
     }
 
     private IActorRef StartHistoryReader()

@@ -21,18 +21,16 @@ internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRan
     }
 
     /// <summary>Returns the part of the range that follows a cursor.</summary>
-    /// <exception cref="ArgumentException">The cursor is malformed, or belongs to another range.</exception>
+    /// <exception cref="InvalidCursorException">The cursor is malformed, or belongs to another range.</exception>
     public KeyRange Resume(string cursor)
     {
-        var reader = new WireReader(FromText(cursor));
-        var isSameRange = reader.Hash() == HashRange();
-        var last = reader.Bytes().ToArray();
-        if (!isSameRange || !range.Contains(last))
+        var (hash, last) = Decode(cursor)
+            ?? throw new InvalidCursorException("the cursor is malformed; pass the previous page's Next, or null");
+        if (hash != HashRange() || !range.Contains(last))
         {
-            throw new ArgumentException(
+            throw new InvalidCursorException(
                 $"the cursor belongs to another range than this one of {index?.Name ?? table.Definition.Name}: the table, index, "
-                + "direction or bounds differ, or a release has changed the index; use the same range, or start again with null",
-                nameof(cursor));
+                + "direction or bounds differ, or a release has changed the index; use the same range, or start again with null");
         }
 
         return range.ResumingAfter(last);
@@ -45,18 +43,23 @@ internal sealed class PageCursor(OpenTable table, IndexDefinition? index, KeyRan
         return Base64Url.EncodeToString(bytes);
     }
 
-    private static byte[] FromText(string cursor)
+    private static (ulong Hash, byte[] Last)? Decode(string cursor)
     {
-        if (Base64Url.IsValid(cursor, out var length) && length > sizeof(uint) + sizeof(ulong))
+        try
         {
-            var content = Base64Url.DecodeFromChars(cursor)[sizeof(uint)..];
-            if (ToText(content) == cursor)
+            var bytes = Base64Url.DecodeFromChars(cursor);
+            if (bytes.Length <= sizeof(uint) || ToText(bytes.AsSpan(sizeof(uint))) != cursor)
             {
-                return content;
+                return null;
             }
-        }
 
-        throw new ArgumentException("the cursor is malformed; pass the previous page's Next, or null", nameof(cursor));
+            var reader = new WireReader(bytes.AsMemory(sizeof(uint)));
+            return (reader.Hash(), reader.Bytes().ToArray());
+        }
+        catch (Exception malformed) when (malformed is FormatException or MalformedMessageException)
+        {
+            return null;
+        }
     }
 
     /// <summary>The range's end is left out. It may move, as in <c>Before(now)</c>, without a row being skipped.</summary>

@@ -109,9 +109,10 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     /// </summary>
     /// <param name="cursor">The previous page's <see cref="RowPage{TKey, TRow}.Next"/>; null or empty for the first page.</param>
     /// <param name="limit">The maximum number of rows. Must be positive.</param>
-    /// <exception cref="ArgumentException">
-    /// The limit is not positive, or the cursor is malformed or belongs to another range. Only the bound at which the range ends
-    /// may differ between pages. A release that changes an index's function, or migrates its table, ends that index's cursors.
+    /// <exception cref="ArgumentOutOfRangeException">The limit is not positive.</exception>
+    /// <exception cref="InvalidCursorException">
+    /// The cursor is malformed or belongs to another range. Only the bound at which the range ends may differ between pages. A
+    /// release that changes an index's function, or migrates its table, ends that index's cursors.
     /// </exception>
     public RowPage<TKey, TRow> Page(string? cursor, int limit)
     {
