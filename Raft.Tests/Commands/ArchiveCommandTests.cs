@@ -51,6 +51,7 @@ public sealed class ArchiveCommandTests : IDisposable
         await RefuseAsync("does not cover", "archive", "verify", "--time", "2020-01-01T00:00Z");
         var beforeItsStart = $"{DateTime.UtcNow.AddHours(-1):O}";
         Assert.Contains("later", await RunAsync("archive", "log", "--around", beforeItsStart, "--within", "7200"));
+        Assert.Contains("later", await RunAsync("archive", "log", "--around", around, "--all"));
         await RefuseAsync("does not cover", "archive", "log", "--around", beforeItsStart, "--json");
         await RefuseAsync("does not cover", "archive", "export", _directory["early"], "--time", "2020-01-01T00:00Z");
         Assert.False(File.Exists(_directory["early"]));

@@ -64,22 +64,23 @@ internal sealed class ArchiveCommands(ServerOptions options)
         var within = CommandHelpers.Number("--within", "The seconds before and after that time. Default: 60", 0, 30 * 86_400);
         var match = CommandHelpers.NonEmpty<string?>("--match", "List only the commands whose line contains this text");
         var limit = CommandHelpers.Number("--limit", "The most commands to list. Default: 100", 1, ArchiveClient.MaxCommands);
+        var all = new Option<bool>("--all") { Description = "Include the library's own bookkeeping, such as delivery attempts" };
         var log = new CliCommand("log", "List a group's commands around a time, with the rows that they changed")
         {
-            _groups, _timeline, around, within, match, limit,
+            _groups, _timeline, around, within, match, limit, all,
         };
         return log.WithAction(parsed =>
         {
             var query = QueryOf(
                 parsed, ("time", ParseTime(around.Name, parsed.GetValue(around))), ("timeline", parsed.GetValue(_timeline)),
                 ("within", $"{parsed.GetValue(within)}"), ("match", parsed.GetValue(match)),
-                ("limit", $"{parsed.GetValue(limit)}"));
+                ("limit", $"{parsed.GetValue(limit)}"), ("all", parsed.GetValue(all) ? "true" : null));
             return PrintAsync(parsed, HttpMethod.Get, $"/archive/log{query}", LinesOf);
         });
 
         static IEnumerable<string> LinesOf(JsonObject response) => response["commands"]!.AsArray().OfType<JsonNode>()
             .Select(static command => $"{TimeOf(command["time"])} {command["index"]} {OneLine.Of($"{command["text"]}")}")
-            .DefaultIfEmpty("no command in that span matches; try it without --match, or with a larger --within")
+            .DefaultIfEmpty("no command in that span matches; try it without --match, with --all, or with a larger --within")
             .Concat((bool)response["isAtLimit"]! ? ["more may follow; narrow --within, add --match, or raise --limit"] : []);
     }
 

@@ -602,6 +602,30 @@ public sealed class LogArchiveTests
     }
 
     [Fact]
+    public async Task Listing_omits_the_librarys_bookkeeping_unless_it_is_requested()
+    {
+        await using var cluster = new ArchivingCluster();
+        cluster.Groups = static raft => raft.AddGroup("shelf", static () => new Shelf()).AddLocks();
+        var archive = cluster.Start().Runtime.Archive;
+        await Task.WhenAll(cluster.Runtime.Backups.Groups.Select(group => cluster.WaitUntilArchivedAsync(group.Name)));
+        var shelf = cluster.Runtime.GetClient("shelf");
+        await shelf.ApplyAsync(new Shelf.Add("tea", 3));
+        await shelf.ApplyAsync(Raft.Tables.Formats.EffectFormat.WriteMaintenance(isBackfill: true));
+        await cluster.Runtime.GetClient("locks").ApplyAsync(
+            Raft.Locks.Messages.CoordinationJson.Write(new Raft.Locks.Messages.KeepAlive("renewer")));
+        var now = new ArchiveTarget { Time = DateTimeOffset.UtcNow };
+        var hour = TimeSpan.FromHours(1);
+
+        Assert.Contains("tea", Assert.Single(await archive.ListCommandsAsync("shelf", now, hour)).Text);
+        Assert.Empty(await archive.ListCommandsAsync("locks", now, hour, "renewer"));
+        await AssertListedOnRequestAsync("shelf", "(backfill)");
+        await AssertListedOnRequestAsync("locks", "renewer");
+
+        async Task AssertListedOnRequestAsync(string group, string text) =>
+            Assert.NotEmpty(await archive.ListCommandsAsync(group, now, hour, includesBookkeeping: true, text));
+    }
+
+    [Fact]
     public async Task Listing_marks_a_retry_that_its_session_has_ignored()
     {
         await using var cluster = new ArchivingCluster();

@@ -98,11 +98,17 @@ internal static class ArchiveEndpoints
 
     private static async Task ListCommandsAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
-        target.AllowOnly("groups", "time", "timeline", "within", "match", "limit");
+        target.AllowOnly("groups", "time", "timeline", "within", "match", "limit", "all");
         var within = TimeSpan.FromSeconds(Math.Min(NumberOf(target, "within") ?? DefaultWithinSeconds, int.MaxValue));
         var limit = (int)Math.Min(NumberOf(target, "limit") ?? DefaultLimit, int.MaxValue);
+        var isAll = TextOf(target, "all") switch
+        {
+            null or "false" => false,
+            "true" => true,
+            _ => throw Refused("all", "true or false"),
+        };
         var commands = await archive.ListCommandsAsync(
-            TextOf(target, "groups"), MomentOf(target), within, TextOf(target, "match"), limit, context.RequestAborted);
+            TextOf(target, "groups"), MomentOf(target), within, isAll, TextOf(target, "match"), limit, context.RequestAborted);
         await JsonResponse.WriteAsync(
             context, StatusCodes.Status200OK, new { Commands = commands, IsAtLimit = commands.Count == limit });
     }

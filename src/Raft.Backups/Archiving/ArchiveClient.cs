@@ -15,7 +15,7 @@ namespace Raft.Backups;
 /// </code></example>
 public sealed class ArchiveClient
 {
-    /// <summary>The most commands that <see cref="ListCommandsAsync"/> returns.</summary>
+    /// <summary>The most commands that <c>ListCommandsAsync</c> returns.</summary>
     public const int MaxCommands = 10_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -91,8 +91,23 @@ public sealed class ArchiveClient
     /// <param name="limit">The maximum number of commands, at most <see cref="MaxCommands"/>; 100 by default.</param>
     /// <param name="cancellationToken">Cancels the replay.</param>
     /// <exception cref="BackupException">An argument is invalid, or as for <c>ExportAsync</c>.</exception>
-    public async Task<IReadOnlyList<ArchivedCommand>> ListCommandsAsync(
+    /// <remarks>It omits the library's own bookkeeping, such as delivery attempts and the renewals of locks.</remarks>
+    public Task<IReadOnlyList<ArchivedCommand>> ListCommandsAsync(
         string? group, ArchiveTarget around, TimeSpan within, string? match = null, int limit = 100,
+        CancellationToken cancellationToken = default) =>
+        ListCommandsAsync(group, around, within, includesBookkeeping: false, match, limit, cancellationToken);
+
+    /// <summary>Lists a group's commands around a time, oldest first, with or without the library's own.</summary>
+    /// <param name="group">The group's name; null if only one is archived.</param>
+    /// <param name="around">A target with a <see cref="ArchiveTarget.Time"/>. The listing stays within one timeline.</param>
+    /// <param name="within">How far before and after that time to list, at most 30 days.</param>
+    /// <param name="includesBookkeeping">Whether to list the commands that the library sends by itself too.</param>
+    /// <param name="match">A text that a command's description must contain, in any case; null for all commands.</param>
+    /// <param name="limit">The maximum number of commands, at most <see cref="MaxCommands"/>; 100 by default.</param>
+    /// <param name="cancellationToken">Cancels the replay.</param>
+    /// <exception cref="BackupException">An argument is invalid, or as for <c>ExportAsync</c>.</exception>
+    public async Task<IReadOnlyList<ArchivedCommand>> ListCommandsAsync(
+        string? group, ArchiveTarget around, TimeSpan within, bool includesBookkeeping, string? match = null, int limit = 100,
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(around);
@@ -100,7 +115,7 @@ public sealed class ArchiveClient
         Require(within >= TimeSpan.Zero && within.TotalDays <= 30, $"the span must be between 0 and 30 days, but is {within}");
         Require(limit is > 0 and <= MaxCommands, $"the limit must be between 1 and {MaxCommands}, but is {limit}");
         var reader = RequireOne(Select(group is null ? [] : [group]), "commands are listed for one group");
-        var listing = new CommandListing(reader, match, limit);
+        var listing = new CommandListing(reader, match, limit, includesBookkeeping);
         return await ReplayAsync(() => reader.TranslateAsync(() => listing.RunAsync(around, within, cancellationToken)))
             .ConfigureAwait(false);
     }

@@ -11,7 +11,8 @@ namespace Raft.Backups.Archiving;
 /// <param name="reader">The group's archive.</param>
 /// <param name="match">A text that a command's description must contain, in any case; null for all commands.</param>
 /// <param name="limit">The maximum number of commands.</param>
-internal sealed class CommandListing(ArchivedGroupReader reader, string? match, int limit)
+/// <param name="includesBookkeeping">Whether to list the commands that the library sends by itself too.</param>
+internal sealed class CommandListing(ArchivedGroupReader reader, string? match, int limit, bool includesBookkeeping)
 {
     private const int MaxTextLength = 2000;
 
@@ -70,7 +71,8 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
             {
                 // An earlier transaction may declare a table's key type.
                 var text = _text.Describe(entry);
-                if (listed.TryGetValue(entry.Index, out var outcome) && Describe(entry, text, machine) is { } command)
+                if (listed.TryGetValue(entry.Index, out var outcome) && (includesBookkeeping || !IsBookkeeping(entry, machine))
+                    && Describe(entry, text, machine) is { } command)
                 {
                     Add(entry, Qualify(command, entry, outcome.Response));
                 }
@@ -82,6 +84,13 @@ internal sealed class CommandListing(ArchivedGroupReader reader, string? match, 
             }
         }
     }
+
+    private static bool IsBookkeeping(LogEntry entry, IStateMachine machine) => entry.Kind switch
+    {
+        EntryKind.Transaction => TransactionText.IsBookkeeping(entry.Data),
+        EntryKind.Command => machine is ICommandDescriber describer && describer.IsBookkeeping(entry.Data.Bytes),
+        _ => false,
+    };
 
     private static string? Describe(LogEntry entry, string? text, IStateMachine machine) => entry.Kind switch
     {

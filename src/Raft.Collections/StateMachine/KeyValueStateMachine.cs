@@ -119,6 +119,8 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
                     && changes.All(static change => change.Kind != KeyValueCommandKind.Put)
                 : KeyValueCommandCodec.TryDecode(bytes, out var single, out _) && single.Kind != KeyValueCommandKind.Put));
 
+    bool ICommandDescriber.IsBookkeeping(ReadOnlyMemory<byte> command) => KeyExpiry.IsCommand(command.Span);
+
     string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command)
     {
         if (KeyExpiry.IsCommand(command.Span))

@@ -12,7 +12,7 @@ namespace Raft.Locks;
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter,
-    IContractSource, IBuiltInStateMachine
+    IContractSource, ICommandDescriber, IBuiltInStateMachine
 {
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.
     private static readonly byte[] ExpiryTick = CoordinationJson.Write(new KeepAlive(string.Empty));
@@ -48,6 +48,11 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
         : null;
 
     QuotaLevel IQuotaReporter.Quota => new(_usedBytes, _limits.Bytes);
+
+    // The commands are JSON.
+    string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command) => null;
+
+    bool ICommandDescriber.IsBookkeeping(ReadOnlyMemory<byte> command) => CoordinationJson.ReadCommand(command.Span) is KeepAlive;
 
     /// <summary>Expires overdue owners, and then applies a serialized <see cref="CoordinationCommand"/>.</summary>
     /// <param name="command">The committed command.</param>

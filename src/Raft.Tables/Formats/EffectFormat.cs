@@ -71,16 +71,11 @@ internal static class EffectFormat
     };
 
     /// <summary>Returns the name under which one of the library's commands is logged.</summary>
-    public static string NameOf(ReadOnlyMemory<byte> command) => KindOf(command.Span) switch
-    {
-        LibraryCommandKind.SweepKeys => "(expired idempotency keys)",
-        LibraryCommandKind.EditRows => "(operator)",
-        LibraryCommandKind.FireTimer => "(timer)",
-        LibraryCommandKind.ChangeEffects => "(attempts)",
-        LibraryCommandKind.PauseEffects => "(pause or resume)",
-        LibraryCommandKind.Backfill => "(backfill)",
-        _ => "(epoch)",
-    };
+    public static string NameOf(ReadOnlyMemory<byte> command) => NameOf(KindOf(command.Span));
+
+    /// <summary>Returns whether a logged name is that of a command that the library sends by itself.</summary>
+    public static bool IsBookkeeping(string name) => Enum.GetValues<LibraryCommandKind>()
+        .Any(kind => kind is not (LibraryCommandKind.EditRows or LibraryCommandKind.PauseEffects) && NameOf(kind) == name);
 
     public static byte[] WriteFireTimer(TimerId id, string name) => Write(FireTimerTag, writer =>
     {
@@ -109,6 +104,17 @@ internal static class EffectFormat
     public static List<TableListEntry>? ReadTables(object? result) => result is ReadOnlyMemory<byte> bytes
         ? TryRead(ListTablesTag, bytes, static reader => ReadAll(reader, ReadTable))
         : null;
+
+    private static string NameOf(LibraryCommandKind kind) => kind switch
+    {
+        LibraryCommandKind.SweepKeys => "(expired idempotency keys)",
+        LibraryCommandKind.EditRows => "(operator)",
+        LibraryCommandKind.FireTimer => "(timer)",
+        LibraryCommandKind.ChangeEffects => "(attempts)",
+        LibraryCommandKind.PauseEffects => "(pause or resume)",
+        LibraryCommandKind.Backfill => "(backfill)",
+        _ => "(epoch)",
+    };
 
     private static void Write(BinaryWriter writer, TimerId id)
     {

@@ -27,12 +27,29 @@ internal static class TransactionText
                 var done => string.Join(' ', done.Writes.Select(row => Describe(row, rows)).OfType<string>().Prepend(done.Name)),
             };
         }
-        catch (Exception cause)
-            when (cause is MalformedMessageException or InvalidDataException or PayloadException or ArgumentException)
+        catch (Exception cause) when (IsUnreadable(cause))
         {
             return $"(unreadable: {cause.Message})";
         }
     }
+
+    /// <summary>Returns whether the library ran a transaction by itself, and left the application's data as it was.</summary>
+    public static bool IsBookkeeping(EncodedPayload data)
+    {
+        try
+        {
+            // An epoch runs the application's handler, which may write rows.
+            return TransactionFormat.Decode(data) is { Failure: null } done && EffectFormat.IsBookkeeping(done.Name)
+                && (done.IsBackfill || done.Writes.All(static row => RowKeys.TablePrefixOf(row.Key.Span).IsEmpty));
+        }
+        catch (Exception cause) when (IsUnreadable(cause))
+        {
+            return false;
+        }
+    }
+
+    private static bool IsUnreadable(Exception cause) =>
+        cause is MalformedMessageException or InvalidDataException or PayloadException or ArgumentException;
 
     private static string? Describe(RowWrite write, RowText rows)
     {
