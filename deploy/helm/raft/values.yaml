@@ -45,7 +45,8 @@ resources:
   requests: { cpu: 500m, memory: 2Gi }
   limits: { memory: 2Gi }
 
-# How long a stopping pod may wait until no quorum needs it, or until its replicas have moved.
+# How long a stopping pod may wait until no quorum needs it, or until its replicas have moved. One that has failed its
+# liveness probe gets 30 s.
 terminationGracePeriodSeconds: 3600
 
 # Whether to create a PodMonitor of the Prometheus Operator for /metrics.

@@ -101,15 +101,18 @@ spec:
           resources: *resources
           securityContext: *restricted
           # These two never probe readiness, or a lost quorum would restart the survivors. A long journal takes minutes.
+          # The pod's own grace period is for rollouts, and would keep a hung process for an hour.
           startupProbe:
             httpGet: { scheme: {{ $scheme }}, port: web, path: {{ $path }}/health/live }
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 300
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: { scheme: {{ $scheme }}, port: web, path: {{ $path }}/health/live }
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           # Three failures outlast an election.
           readinessProbe:
             httpGet: { scheme: {{ $scheme }}, port: web, path: "{{ $path }}/health/ready" }
