@@ -37,8 +37,8 @@ internal sealed class BackupWriter(Stream output, Action? requireRoom = null)
 
         void Publish(string partial)
         {
-            File.Move(partial, path, overwrite: false);
-            DurableDirectory.Sync(Path.GetDirectoryName(Path.GetFullPath(path))!);
+            LocalFileSystem.Instance.Move(partial, path, overwrite: false);
+            DurableDirectory.SyncIfSupported(Path.GetDirectoryName(Path.GetFullPath(path))!);
         }
 
         Task EncodeAsync(Stream file) => codec.EncodeAsync(

@@ -62,6 +62,23 @@ internal static class DurableDirectory
         }
     }
 
+    /// <summary>
+    /// Syncs a directory for a backup. Some network shares have no such operation, and leave it to their server. A journal must
+    /// not be on one, so it uses <see cref="Sync"/>.
+    /// </summary>
+    public static void SyncIfSupported(string directory)
+    {
+        try
+        {
+            Sync(directory);
+        }
+        catch (IOException failure) when (failure.InnerException is Win32Exception cause
+            && DurableFile.IsUnsupported(cause.NativeErrorCode))
+        {
+            // No call could make the entry more durable.
+        }
+    }
+
     private static IOException Failure(string verb, string directory)
     {
         var error = new Win32Exception(Marshal.GetLastPInvokeError());

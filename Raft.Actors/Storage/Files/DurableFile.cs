@@ -11,6 +11,13 @@ namespace Raft.Actors.Storage.Files;
 internal static class DurableFile
 {
     private const int FullSync = 51; // F_FULLFSYNC on macOS, where fsync does not flush the drive's cache.
+    private const int NotValid = 22; // EINVAL
+    private const int NoSuchControl = 25; // ENOTTY
+
+    private static readonly int NotSupported = OperatingSystem.IsLinux() ? 95 : 45; // ENOTSUP
+
+    /// <summary>Returns whether an errno says that the file system lacks an operation, rather than that it failed.</summary>
+    public static bool IsUnsupported(int error) => error is NotValid or NoSuchControl || error == NotSupported;
 
     /// <summary>Flushes the file's data to disk.</summary>
     /// <exception cref="IOException">
@@ -35,7 +42,8 @@ internal static class DurableFile
 
         if (OperatingSystem.IsMacOS())
         {
-            return fcntl(file, FullSync) == 0;
+            // A network share has no F_FULLFSYNC. After any other error, fsync could succeed although data was lost.
+            return fcntl(file, FullSync) == 0 || (IsUnsupported(Marshal.GetLastPInvokeError()) && fsync(file) == 0);
         }
 
         return fdatasync(file) == 0;
@@ -44,6 +52,10 @@ internal static class DurableFile
     [DllImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int fdatasync(SafeFileHandle file);
+
+    [DllImport("libc", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int fsync(SafeFileHandle file);
 
     [DllImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -40,15 +40,15 @@ internal sealed class LocalFileSystem : IFileSystem
     {
         if (Directory.Exists(from))
         {
-            Directory.Move(from, to);
+            OpenHandles.Retry(() => Directory.Move(from, to));
         }
         else
         {
-            File.Move(from, to, overwrite);
+            OpenHandles.Retry(() => File.Move(from, to, overwrite));
         }
     }
 
-    public void Delete(string path) => File.Delete(path);
+    public void Delete(string path) => OpenHandles.Retry(() => File.Delete(path));
 
     public void CreateDirectory(string path, bool isRoot = false)
     {
@@ -62,7 +62,7 @@ internal sealed class LocalFileSystem : IFileSystem
         }
     }
 
-    public void DeleteDirectory(string path) => Directory.Delete(path, recursive: true);
+    public void DeleteDirectory(string path) => OpenHandles.Retry(() => Directory.Delete(path, recursive: true));
 
     public void SyncDirectory(string path) => DurableDirectory.Sync(path);
 

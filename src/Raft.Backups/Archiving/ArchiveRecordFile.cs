@@ -59,13 +59,13 @@ internal sealed class ArchiveRecordFile(ArchivedGroup group, string directory)
         try
         {
             var temporary = $"{_path}.new";
-            File.Delete(temporary);
+            LocalFileSystem.Instance.Delete(temporary);
             using (var file = PrivateFiles.CreateStandalone(temporary))
             {
                 file.Write(content);
             }
 
-            File.Move(temporary, _path, overwrite: true);
+            LocalFileSystem.Instance.Move(temporary, _path, overwrite: true);
             _saved = content;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -62,7 +62,7 @@ internal sealed class ArchiveReplay : IAsyncDisposable
     {
         if (Directory.Exists(directory))
         {
-            Directory.Delete(directory, recursive: true);
+            LocalFileSystem.Instance.DeleteDirectory(directory);
         }
     }
 

@@ -75,7 +75,7 @@ internal sealed class FolderStore(string root) : IObjectStore
             {
                 try
                 {
-                    // Windows would otherwise refuse to delete or replace a file while it is being read.
+                    // Windows would otherwise refuse to delete a file while it is being read.
                     return new FileStream(
                         path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 0, FileOptions.SequentialScan);
                 }
@@ -205,14 +205,14 @@ internal sealed class FolderStore(string root) : IObjectStore
                 lock (_durable)
                 {
                     CreateFolder(folder);
-                    File.Move(partial, path, overwrite: false);
+                    LocalFileSystem.Instance.Move(partial, path, overwrite: false);
                 }
 
                 break;
             }
             catch (IOException) when (File.Exists(path))
             {
-                File.Delete(partial);
+                LocalFileSystem.Instance.Delete(partial);
                 isCreated = false;
                 break;
             }
@@ -222,7 +222,7 @@ internal sealed class FolderStore(string root) : IObjectStore
             }
         }
 
-        DurableDirectory.Sync(folder);
+        DurableDirectory.SyncIfSupported(folder);
         return isCreated;
     }
 
@@ -249,7 +249,7 @@ internal sealed class FolderStore(string root) : IObjectStore
             _durable.Remove(folder);
             CreateFolder(parent);
             _ = folder.Length < root.Length ? Directory.CreateDirectory(folder) : PrivateFiles.CreateRoot(folder);
-            DurableDirectory.Sync(parent);
+            DurableDirectory.SyncIfSupported(parent);
             if (_durable.Count >= MaxRememberedFolders)
             {
                 _durable.Clear();
@@ -269,7 +269,7 @@ internal sealed class FolderStore(string root) : IObjectStore
                 return false;
             }
 
-            File.Delete(path);
+            LocalFileSystem.Instance.Delete(path);
         }
         catch (DirectoryNotFoundException)
         {
