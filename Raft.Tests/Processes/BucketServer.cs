@@ -207,13 +207,13 @@ public sealed class AzuriteServer : BucketServer
     public BlobServiceClient Client => new(
         new Uri($"http://127.0.0.1:{Port}/{AzureAccount}"),
         new StorageSharedKeyCredential(AzureAccount, AzureKey),
-        new BlobClientOptions { Retry = { MaxRetries = 0 } });
+        new BlobClientOptions(BlobClientOptions.ServiceVersion.V2021_12_02) { Retry = { MaxRetries = 0 } });
 
     public override string UrlOf(string path, int? port = null) =>
         $"azblob://{path}?account={AzureAccount}&endpoint=http://127.0.0.1:{port ?? Port}/{AzureAccount}";
 
     protected override ProcessStartInfo CommandOf(string directory) =>
-        new(AzuriteProgram, ["--blobPort", $"{Port}", "-l", directory, "--silent", "--disableTelemetry", "--skipApiVersionCheck"])
+        new(AzuriteProgram, ["--blobPort", $"{Port}", "-l", directory, "--silent", "--disableTelemetry"])
         {
             Environment = { ["AZURITE_ACCOUNTS"] = $"{AzureAccount}:{AzureKey}" },
         };

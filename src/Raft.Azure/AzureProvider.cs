@@ -32,7 +32,8 @@ internal sealed class AzureProvider : IBucketProvider
 
     private static BlobServiceClient CreateService(StoreUrl url)
     {
-        var options = new BlobClientOptions { Retry = { MaxRetries = 2 } };
+        // The SDK's default is its newest version, which Azurite refuses. No request here needs a later one.
+        var options = new BlobClientOptions(BlobClientOptions.ServiceVersion.V2021_12_02) { Retry = { MaxRetries = 2 } };
         var account = url.Option("account");
         var endpoint = url.Option("endpoint") ?? (account is null ? null : $"https://{account}.blob.core.windows.net");
         var connected = Variable(ConnectionVariable) is { } connection ? new BlobServiceClient(connection, options) : null;

@@ -113,8 +113,17 @@ internal sealed class S3BucketClient(AmazonS3Client client, string bucket) : IBu
         return (objects.Concat(folders), response.IsTruncated == true ? response.NextContinuationToken : null);
     }
 
-    public Task DeleteAsync(string path, CancellationToken cancellationToken) =>
-        client.DeleteObjectAsync(bucket, path, cancellationToken);
+    public async Task DeleteAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.DeleteObjectAsync(bucket, path, cancellationToken).ConfigureAwait(false);
+        }
+        catch (AmazonS3Exception missing) when (missing.ErrorCode == "NoSuchKey")
+        {
+            // Unlike S3, Google Cloud Storage refuses to delete an object twice.
+        }
+    }
 
     public void Dispose() => client.Dispose();
 

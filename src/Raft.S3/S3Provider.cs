@@ -38,6 +38,10 @@ internal sealed class S3Provider : IBucketProvider
     public string? Describe(Exception failure) => failure switch
     {
         AmazonS3Exception { ErrorCode: "NoSuchBucket" } => "the bucket does not exist; create it, or correct the URL",
+
+        // Only the message names the missing permission, which may be one for the bucket's KMS key.
+        AmazonS3Exception { ErrorCode: "AccessDenied" } denied =>
+            $"access is denied ({denied.ErrorCode}: {denied.Message}); check the credentials and their permissions",
         AmazonS3Exception { StatusCode: System.Net.HttpStatusCode.Forbidden } denied =>
             $"access is denied ({denied.ErrorCode}); check the credentials, their permissions and the clock",
         AmazonS3Exception { ErrorCode.Length: > 0 } refused => $"{refused.ErrorCode}: {refused.Message}",

@@ -31,6 +31,18 @@ public sealed class BucketUploadTests
     }
 
     [Fact]
+    public async Task Size_in_the_URL_makes_all_parts_but_the_last_equal()
+    {
+        const int PartBytes = 5 * 1024 * 1024;
+        var bucket = new RecordingBucket();
+        using var store = new BucketStore(StoreUrl.Parse("url", "s3://bucket?part-mib=5"), bucket);
+
+        await store.PutAsync("object", new byte[(2 * PartBytes) + 1]);
+
+        Assert.Equal(["begin", $"part {PartBytes}", $"part {PartBytes}", "part 1"], bucket.Calls.Take(4));
+    }
+
+    [Fact]
     public async Task Failed_part_prevents_the_completion_even_if_the_writer_ignores_it()
     {
         var bucket = new RecordingBucket { FailingPart = 2 };

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Raft.Backups.Stores;
 
 /// <summary>
@@ -15,6 +17,11 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromDays(1);
 
     private readonly string _prefix = url.Path.Length == 0 ? string.Empty : $"{url.Path}/";
+
+    // Cloudflare R2 requires equal parts.
+    private readonly long? _equalPartBytes =
+        url.Option("part-mib") is { } size ? long.Parse(size, CultureInfo.InvariantCulture) * 1024 * 1024 : null;
+
     private IBucketClient? _client;
     private volatile bool _isDisposed;
     private long _nextSweep = long.MinValue;
@@ -226,7 +233,7 @@ internal sealed class BucketStore(StoreUrl url, IBucketProvider provider) : IObj
 
         public override bool CanWrite => true;
 
-        private long Capacity => (long)store.PartBytes << (_parts / PartsPerSize);
+        private long Capacity => store._equalPartBytes ?? (long)store.PartBytes << (_parts / PartsPerSize);
 
         public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Raft.Settings;
 
 namespace Raft.Backups.Stores;
@@ -13,7 +14,7 @@ internal sealed record StoreUrl
 
     private static readonly Dictionary<string, string[]> KnownOptions = new()
     {
-        [S3] = ["endpoint", "region", "path-style"],
+        [S3] = ["endpoint", "region", "path-style", "part-mib"],
         [Azure] = ["account", "endpoint"],
     };
 
@@ -155,6 +156,9 @@ internal sealed record StoreUrl
             : throw new FormatException("its endpoint must be a URL such as https://host:9000, without credentials or a query"),
         "path-style" =>
             value is "true" or "false" ? value : throw new FormatException($"its option {name} must be true or false"),
+        "part-mib" => int.TryParse(value, CultureInfo.InvariantCulture, out var size) && size is >= 5 and <= 1024
+            ? value
+            : throw new FormatException($"its option {name} must be a number from 5 to 1024"),
         _ => value.Length > 0 && value.All(IsNameCharacter) ? value : throw new FormatException($"its {name} is not a name"),
     };
 
