@@ -34,7 +34,7 @@ internal static class ConnectionErrors
     /// after the handshake.
     /// </summary>
     public static bool IsAlert(Exception failure) =>
-        Chain(failure).Any(static inner => inner.Message.Contains(" alert ", StringComparison.OrdinalIgnoreCase));
+        Chain(failure).Any(static inner => inner.Message.Contains(" alert", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns whether the peer or its operating system reset the connection.</summary>
     public static bool IsReset(Exception failure) =>

@@ -31,6 +31,12 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
                 $"{Setting}.path is not set; with enable-ssl it must name a .pfx file (PKCS #12)");
         }
 
+        if (Directory.Exists(Path))
+        {
+            throw new ConfigurationException(
+                $"{Setting}.path = '{Path}': this is a folder; name a .pfx file, which is reloaded when it changes");
+        }
+
         try
         {
             return File.ReadAllBytes(Path);

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Akka.Event;
@@ -20,6 +21,7 @@ internal sealed class LocalCertificate : IDisposable
     private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
 
     private readonly CertificateFile? _file;
+    private readonly Func<X509Certificate2>? _source;
     private readonly ILoggingAdapter _log;
     private readonly TimeProvider _time;
     private readonly OwnCertificateCheck? _check;
@@ -41,13 +43,17 @@ internal sealed class LocalCertificate : IDisposable
     {
     }
 
-    /// <summary>
-    /// Wraps a certificate that is never reloaded: one from the machine's store, or supplied by the application.
-    /// </summary>
-    public LocalCertificate(X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time, OwnCertificateCheck? check)
-        : this(null, (SslStreamCertificateContext.Create(certificate, null, offline: true), []), log, time, check)
-    {
-    }
+    /// <summary>Wraps a certificate from the machine's store, or one that the application supplies.</summary>
+    /// <param name="certificate">The first certificate.</param>
+    /// <param name="log">The log.</param>
+    /// <param name="time">The clock and the timer.</param>
+    /// <param name="check">Predicts whether peers accept a certificate.</param>
+    /// <param name="source">Is polled for the current certificate; null if it never changes.</param>
+    public LocalCertificate(
+        X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time, OwnCertificateCheck? check,
+        Func<X509Certificate2>? source = null)
+        : this(null, (SslStreamCertificateContext.Create(certificate, null, offline: true), []), log, time, check) =>
+        _source = source;
 
     private LocalCertificate(
         CertificateFile? file, (SslStreamCertificateContext Context, byte[] ReadBytes) read, ILoggingAdapter log,
@@ -94,6 +100,10 @@ internal sealed class LocalCertificate : IDisposable
             if (_file is not null)
             {
                 Reload(_file);
+            }
+            else if (_source is not null)
+            {
+                Reload(_source);
             }
 
             WarnIfRefused();
@@ -150,17 +160,10 @@ internal sealed class LocalCertificate : IDisposable
                 return;
             }
 
-            _current = next;
-            _verdict = verdict;
-            _fileProblem = null;
             _bytes = bytes;
             _unreadable = [];
             _notValid = [];
-            _nextWarning = DateTimeOffset.MinValue;
-            var certificate = _current.TargetCertificate;
-            _log.Info(
-                "reloaded the certificate from {Path} ({Subject}, valid until {ExpiresAt}); new connections will use it",
-                file.Path, certificate.Subject, CertificateProblem.FormatTime(certificate.NotAfter));
+            Use(next, verdict, file.Path);
         }
         catch (ConfigurationException unusable)
         {
@@ -177,6 +180,45 @@ internal sealed class LocalCertificate : IDisposable
             _unreadable = seen;
             _fileProblem = $"the next start would fail: {unusable.Message}";
         }
+    }
+
+    private void Reload(Func<X509Certificate2> source)
+    {
+        try
+        {
+            var certificate = source();
+            if (certificate.Thumbprint == _current.TargetCertificate.Thumbprint)
+            {
+                _fileProblem = null;
+                return;
+            }
+
+            var next = SslStreamCertificateContext.Create(certificate, null, offline: true);
+            var verdict = Judge(next);
+            if (FindReasonToKeepCurrent(next, verdict) is { } reason)
+            {
+                _fileProblem = $"the next start would use the new certificate of DotNettySslSetup, which {reason}";
+                return;
+            }
+
+            Use(next, verdict, "DotNettySslSetup");
+        }
+        catch (Exception unusable) when (unusable is InvalidOperationException or CryptographicException)
+        {
+            _fileProblem = $"the next start would fail: {unusable.Message}";
+        }
+    }
+
+    private void Use(SslStreamCertificateContext next, OwnVerdict verdict, string origin)
+    {
+        _current = next;
+        _verdict = verdict;
+        _fileProblem = null;
+        _nextWarning = DateTimeOffset.MinValue;
+        var certificate = next.TargetCertificate;
+        _log.Info(
+            "reloaded the certificate from {Path} ({Subject}, valid until {ExpiresAt}); new connections will use it",
+            origin, certificate.Subject, CertificateProblem.FormatTime(certificate.NotAfter));
     }
 
     private OwnVerdict Judge(SslStreamCertificateContext context) => _check?.Judge(context, _time.GetUtcNow())

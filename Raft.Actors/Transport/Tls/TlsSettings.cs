@@ -65,9 +65,9 @@ internal sealed record TlsSettings
     public static LocalCertificate LoadCertificate(ActorSystem system, Config config, ILoggingAdapter log)
     {
         var check = OwnCertificateCheck.Find(system);
-        if (SetupOf(system)?.Certificate is { } supplied)
+        if (SetupOf(system) is { } setup && WaitForCertificate(setup) is { } supplied)
         {
-            return new LocalCertificate(supplied, log, TimeProvider.System, check);
+            return new LocalCertificate(supplied, log, TimeProvider.System, check, () => setup.Certificate);
         }
 
         var section = config.GetConfig("ssl.certificate") ?? Config.Empty;
@@ -80,6 +80,7 @@ internal sealed record TlsSettings
     /// <exception cref="ConfigurationException">A key storage flag is unknown.</exception>
     public static CertificateFile FileOf(Config section)
     {
+        RefuseCommonName(section);
         var flags = X509KeyStorageFlags.DefaultKeySet;
         foreach (var name in section.GetStringList("flags", []))
         {
@@ -97,8 +98,43 @@ internal sealed record TlsSettings
     public static DotNettySslSetup? SetupOf(ActorSystem system) =>
         system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } setup ? setup.Value : null;
 
+    // The first read of a TlsCertificateSource only starts its look-up. It throws meanwhile, as it does if that finds nothing.
+    private static X509Certificate2? WaitForCertificate(DotNettySslSetup setup)
+    {
+        X509Certificate2? certificate = null;
+        InvalidOperationException? failure = null;
+        return SpinWait.SpinUntil(TryRead, TimeSpan.FromSeconds(10))
+            ? certificate
+            : throw new ConfigurationException($"DotNettySslSetup has no certificate: {failure!.Message}", failure);
+
+        bool TryRead()
+        {
+            try
+            {
+                certificate = setup.Certificate;
+                return true;
+            }
+            catch (InvalidOperationException missing)
+            {
+                failure = missing;
+                return false;
+            }
+        }
+    }
+
+    private static void RefuseCommonName(Config section)
+    {
+        if (section.GetString("common-name", string.Empty) is { Length: > 0 } name)
+        {
+            throw new ConfigurationException(
+                $"{Tcp}.ssl.certificate.common-name = '{name}': Raft's transport does not search a store by name; use path or "
+                + "thumbprint, or DotNettySslSetup.FromSource with TlsCertificateSource.FromStore");
+        }
+    }
+
     private static X509Certificate2 LoadFromStore(Config section)
     {
+        RefuseCommonName(section);
         var thumbprint = section.GetString("thumbprint", string.Empty);
         var location = section.GetString("store-location", "current-user") == "local-machine"
             ? StoreLocation.LocalMachine

@@ -1,7 +1,11 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
+using Akka.IO;
+using Akka.Remote.Transport.DotNetty;
+using Raft.Actors.Transport.Errors;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Tls;
 using Raft.Settings;
@@ -158,6 +162,50 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
 
         Assert.Contains(reason, Assert.Throws<ConfigurationException>(New).Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task Certificate_of_a_source_is_awaited_at_the_start_and_then_rotates()
+    {
+        _authority.WriteServer(PfxFile.Path);
+        using var first = _authority.CreateServerCertificate("n1");
+        using var second = _authority.CreateServerCertificate("n1");
+        var supplied = first;
+
+        using var fromFolder = await LoadAsync(TlsCertificateSource.FromFolder(_directory.Path, Certificates.Password));
+        using var rotating = await LoadAsync(TlsCertificateSource.FromCallback(() => supplied));
+        supplied = second;
+
+        await Poll.UntilPassedAsync(() =>
+        {
+            rotating.Refresh();
+            Assert.Equal(second.Thumbprint, rotating.Current.TargetCertificate.Thumbprint);
+            return Task.CompletedTask;
+        });
+
+        async Task<LocalCertificate> LoadAsync(TlsCertificateSource source)
+        {
+            var setup = DotNettySslSetup.FromSource(source, false, true, false, null);
+            var system = ActorSystem.Create("source", ActorSystemSetup.Create(setup));
+            try
+            {
+                return TlsSettings.LoadCertificate(system, Config.Empty, Log);
+            }
+            finally
+            {
+                await system.Terminate();
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("common-name = n1", "common-name = 'n1'")]
+    [InlineData("path = \".\"", "this is a folder")]
+    public void Rotation_setting_of_Akkas_own_transport_is_refused_by_name(string setting, string reason) => Assert.Contains(
+        reason, Assert.Throws<ConfigurationException>(() => TlsSettings.FileOf(setting).Read()).Message);
+
+    [Fact]
+    public void Alert_is_recognized_in_the_words_of_Windows() => Assert.True(ConnectionErrors.IsAlert(
+        new IOException("Authentication failed because the remote party sent a TLS alert: 'BadCertificate'.")));
 
     protected override void AfterAll()
     {
