@@ -83,7 +83,7 @@ internal sealed class ReplacedStates(ActorSystem system, string group, ObjectCod
         var directory = Path.Combine(parent, ReplicaFiles.Quarantine);
         LocalFileSystem.Instance.CreateDirectory(parent, isRoot: true);
         LocalFileSystem.Instance.CreateDirectory(directory);
-        LocalFileSystem.Instance.SyncDirectory(parent);
+        DurableDirectory.SyncIfSupported(parent);
 
         // A server's copy lasts as long as its data, which 'init' has checked.
         return server is null && Disks.FindEphemeralKind(directory) is { } kind

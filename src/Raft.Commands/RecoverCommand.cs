@@ -65,7 +65,8 @@ internal static class RecoverCommand
             foreach (var (group, plan) in groups.Zip(plans))
             {
                 var name = StoppedServerCommand.Group(group);
-                var members = new FormerMembers(group, name, plan, parsed.Output()) { IgnoresSilent = parsed.GetValue(force) };
+                var network = WithBindAddress(group, plan, ServerConfiguration.Load(environment)["Raft:Listen"]);
+                var members = new FormerMembers(network, name, plan, parsed.Output()) { IgnoresSilent = parsed.GetValue(force) };
                 Refuse(name, await members.FindObjectionAsync(TimeProvider.System));
             }
 
@@ -128,6 +129,15 @@ internal static class RecoverCommand
     {
         var list = new ConfigurationBuilder().AddInMemoryCollection([new("Raft:Servers", servers)]).Build();
         return RaftSettingsReader.ServersOf(ServerConfiguration.WithRaftSection(config, list));
+    }
+
+    /// <summary>Applies <c>Raft:Listen</c>, with the address that the server has after its recovery.</summary>
+    private static Config WithBindAddress(Config config, RecoveryPlan plan, string? listen)
+    {
+        KeyValuePair<string, string?>[] keys = [new("Raft:Listen", listen), new("Raft:Address", plan.NextAddress)];
+        return listen is null
+            ? config
+            : ServerConfiguration.WithRaftSection(config, new ConfigurationBuilder().AddInMemoryCollection(keys).Build());
     }
 
     private static string FormatPlan(StoppedServer server, JournalReport report, RecoveryPlan plan) => string.Create(

@@ -82,6 +82,5 @@ internal static class StoppedServerCommand
 
     // The other keys may belong to a package that only the application has.
     private static bool IsNeeded(string key) =>
-        key.ToUpperInvariant().Split(':') is
-            ["RAFT", "SERVERID" or "ADDRESS" or "LISTEN" or "GROUP" or "GROUPS" or "STORAGE" or "TLS" or "HOCON", ..];
+        key.ToUpperInvariant().Split(':') is ["RAFT", "SERVERID" or "GROUP" or "GROUPS" or "STORAGE" or "TLS" or "HOCON", ..];
 }

@@ -99,6 +99,9 @@ internal static class StoppedServerContract
         {
             ["Raft__ServerId"] = "n1",
             ["Raft__Group"] = group,
+
+            // The container image sets this, also for its offline commands.
+            ["Raft__Listen"] = "0.0.0.0:4053",
             ["Raft__Storage__Directory"] = settings.Directory,
             ["Raft__Storage__Provider"] = settings.Provider.ToString(),
             ["Raft__Storage__ConnectionString"] = settings.ConnectionString,

@@ -104,7 +104,7 @@ internal sealed class FormerMembers(Config config, string group, RecoveryPlan pl
 
     private ActorSystem CreateSystem()
     {
-        var own = Address.Parse(plan.Next.Find(plan.Server)!.Address);
+        var own = Address.Parse(plan.NextAddress);
         var settings = ConfigurationFactory
             .ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }")
             .WithFallback(RuntimeSettings.NoShutdownHook)

@@ -39,6 +39,9 @@ internal sealed record RecoveryPlan
     /// <summary>The configuration in effect after the recovery.</summary>
     public required Configuration Next { get; init; }
 
+    /// <summary>The server's address after the recovery.</summary>
+    public string NextAddress => Next.Find(Server)!.Address;
+
     /// <summary>The log index of the new configuration's entry.</summary>
     public required long Index { get; init; }
 
