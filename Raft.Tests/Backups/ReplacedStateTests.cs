@@ -5,6 +5,16 @@ namespace Raft.Tests.Backups;
 public sealed class ReplacedStateTests
 {
     [Fact]
+    public void Result_of_a_restore_through_a_client_is_readable()
+    {
+        var saved = new ReplacedState("/data/new") { EarlierPaths = ["/data/old"] };
+
+        var read = BackupFormat.Read<ReplacedState>(BackupFormat.Write(saved));
+
+        Assert.Equal(("/data/new", null, "/data/old"), (read.Path, read.Server, Assert.Single(read.EarlierPaths)));
+    }
+
+    [Fact]
     public void Saved_states_of_the_last_week_and_the_newest_three_are_kept()
     {
         var random = new Random(1);

@@ -64,12 +64,33 @@ public sealed class BackupCommandTests : IDisposable
 
         var (_, output, _) = await HostCommands.RunAsync(_environment, "backup", "restore", file, "--yes");
         Assert.Equal("monday", (await NotesOf(server).GetAsync("order"))?.Value);
-        var saved = output.Split("  raftctl backup restore ")[1].Split(" --yes")[0].Trim('"');
+        var saved = output.Split("  raftctl backup restore ")[1].Split(" --yes")[0].Trim('\'');
+        (_, output, _) = await HostCommands.RunAsync(_environment, "backup", "restore", file, "--yes");
+        Assert.Contains(saved, output.Split("an earlier file: ")[1], StringComparison.Ordinal);
         await RunAsync("backup", "restore", saved, "--yes");
         Assert.Equal("tuesday", (await NotesOf(server).GetAsync("order"))?.Value);
 
         await RunAsync("replica", "erase");
         Assert.False(File.Exists(saved));
+    }
+
+    [Fact]
+    public async Task Old_saved_states_are_deleted_only_once_a_restore_has_succeeded()
+    {
+        var file = _directory["monday.raftbackup"];
+        await using var server = await StartAsync();
+        await NotesOf(server).SetAsync("order", "monday");
+        await RunAsync("backup", "create", file);
+        var backups = server.Services.GetRequiredService<BackupClient>();
+        await using var stream = File.OpenRead(file);
+        var folder = Path.GetDirectoryName((await backups.RestoreAsync(stream)).Groups[0].Replaced!.Path)!;
+        var old = Enumerable.Range(8, 3).Select(days => ReplacedStates.NameAt(DateTimeOffset.UtcNow.AddDays(-days))).ToList();
+        old.ForEach(name => File.Copy(file, Path.Combine(folder, name)));
+
+        await RefuseAsync("add --yes", "backup", "restore", Path.Combine(folder, old[^1]));
+        await RunAsync("backup", "restore", Path.Combine(folder, old[^1]), "--yes");
+
+        Assert.Equal([old[0]], old.FindAll(name => File.Exists(Path.Combine(folder, name))));
     }
 
     [Fact]

@@ -217,6 +217,7 @@ public sealed class BackupClient
             await ForEachAsync(RaftOutcome.Unknown, plan => plan.Configuration.IsAwaitingRestore
                 ? GroupInit.OpenAsync(plan.Target.Client, plan.Configuration.Identity, options.RetryTimeout, cancellationToken)
                 : Task.CompletedTask).ConfigureAwait(false);
+            plans.FindAll(static plan => plan.Replaced is not null).ForEach(static plan => plan.Target.Replaced!.DeleteExpired());
         }
 
         return manifest with { Groups = [.. plans.Select(static plan => plan.Group with { Replaced = plan.Replaced })] };

@@ -63,7 +63,14 @@ public sealed record BackupGroup(string Name, BackupPart Part)
 /// <summary>A backup of the state that a restore has replaced. Restore it to undo that restore.</summary>
 /// <param name="Path">The file's full path, on the machine whose process ran the restore.</param>
 /// <param name="Server">The ID of that process's server; null if the process is only a client.</param>
-public sealed record ReplacedState(string Path, string? Server);
+public sealed record ReplacedState(string Path, string? Server = null)
+{
+    /// <summary>
+    /// The files of the last restores through the same process, newest first. If this restore repeats one that was interrupted,
+    /// only that one's file may have the state from before.
+    /// </summary>
+    public IReadOnlyList<string> EarlierPaths { get; init; } = [];
+}
 
 /// <summary>A point-in-time copy of a group's state.</summary>
 /// <param name="Number">The part's number in the backup, which also counts the parts of failed attempts.</param>

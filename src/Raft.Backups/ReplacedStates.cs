@@ -15,6 +15,9 @@ internal interface IReplacedStates
     /// <param name="restoredBytes">The size of the new states, which still need room on a server's disk.</param>
     /// <exception cref="IOException">The backup cannot be stored.</exception>
     Task<ReplacedState> SaveAsync(Func<BackupWriter, Task<BackupManifest>> write, long restoredBytes);
+
+    /// <summary>Deletes old backups. Call it only after a restore has succeeded, which may be reading one of them.</summary>
+    void DeleteExpired();
 }
 
 /// <summary>
@@ -30,18 +33,22 @@ internal sealed class ReplacedStates(ActorSystem system, string group, ObjectCod
 
     private Config Config => system.Settings.Config;
 
+    private RaftSettings? Server => RaftExtension.Get(system).Servers.Find(started => started.Settings.Group == group)?.Settings;
+
+    private string Folder =>
+        Path.Combine(RaftStorage.DirectoryOf(Config, group), Server?.ServerId.Value ?? string.Empty, ReplicaFiles.Quarantine);
+
+    private ILoggingAdapter Log => Logging.GetLogger(system, typeof(ReplacedStates));
+
     public async Task<ReplacedState> SaveAsync(Func<BackupWriter, Task<BackupManifest>> write, long restoredBytes)
     {
-        var server = RaftExtension.Get(system).Servers.Find(started => started.Settings.Group == group)?.Settings;
-        var directory = CreateDirectory(server);
-        var now = time.GetUtcNow();
-        DeleteExpired(directory, now);
-        var path = Path.Combine(directory, NameAt(now));
+        var (server, directory) = (Server, CreateFolder());
+        var earlier = Directory.GetFiles(directory, $"{Prefix}*{BackupFormat.Extension}").OrderDescending(StringComparer.Ordinal);
+        var path = Path.Combine(directory, NameAt(time.GetUtcNow()));
         await BackupWriter.WriteFileAsync(path, codec, write, RequireRoom).ConfigureAwait(false);
-        Logging.GetLogger(system, typeof(ReplacedStates)).Warning(
-            "Saved the state of {Group} that a restore replaces. To get it back, run 'raftctl backup restore {Path} --yes'",
-            group, path);
-        return new ReplacedState(path, server?.ServerId.Value);
+        Log.Warning(
+            "Saved the state of {Group} that a restore replaces in {Path}; 'raftctl backup restore' brings it back", group, path);
+        return new ReplacedState(path, server?.ServerId.Value) { EarlierPaths = [.. earlier.Take(AlwaysKept)] };
 
         // The upload is on the disk already, and the restore writes a state of its size twice more.
         void RequireRoom()
@@ -51,6 +58,23 @@ internal sealed class ReplacedStates(ActorSystem system, string group, ObjectCod
             {
                 throw new IOException($"the disk of {directory} has only {free} bytes left, which the restore needs");
             }
+        }
+    }
+
+    public void DeleteExpired()
+    {
+        var directory = Folder;
+        try
+        {
+            var names = Array.ConvertAll(Directory.GetFiles(directory, $"{Prefix}*"), static path => Path.GetFileName(path));
+            foreach (var name in FindExpired(names, time.GetUtcNow()))
+            {
+                LocalFileSystem.Instance.Delete(Path.Combine(directory, name));
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            Log.Warning("Failed to delete the old replaced states in {Directory}: {Reason}", directory, failure.Message);
         }
     }
 
@@ -68,25 +92,16 @@ internal sealed class ReplacedStates(ActorSystem system, string group, ObjectCod
     internal static string NameAt(DateTimeOffset time) =>
         FormattableString.Invariant($"{Prefix}{time.UtcDateTime:yyyyMMdd'T'HHmmss.fff}Z{BackupFormat.Extension}");
 
-    private static void DeleteExpired(string directory, DateTimeOffset now)
+    private string CreateFolder()
     {
-        var names = Array.ConvertAll(Directory.GetFiles(directory, $"{Prefix}*"), static path => Path.GetFileName(path));
-        foreach (var name in FindExpired(names, now))
-        {
-            File.Delete(Path.Combine(directory, name));
-        }
-    }
-
-    private string CreateDirectory(RaftSettings? server)
-    {
-        var parent = Path.Combine(RaftStorage.DirectoryOf(Config, group), server?.ServerId.Value ?? string.Empty);
-        var directory = Path.Combine(parent, ReplicaFiles.Quarantine);
+        var directory = Folder;
+        var parent = Path.GetDirectoryName(directory)!;
         LocalFileSystem.Instance.CreateDirectory(parent, isRoot: true);
         LocalFileSystem.Instance.CreateDirectory(directory);
         DurableDirectory.SyncIfSupported(parent);
 
         // A server's copy lasts as long as its data, which 'init' has checked.
-        return server is null && Disks.FindEphemeralKind(directory) is { } kind
+        return Server is null && Disks.FindEphemeralKind(directory) is { } kind
             ? throw new IOException($"{directory} is in {kind}; set raft.storage.directory of this client to a volume")
             : directory;
     }

@@ -222,14 +222,26 @@ internal static class BackupCommands
                 + "you rebuild it.",
         ]);
 
-    private static string[] AdviceOnUndo(BackupGroup group) => group.Replaced is var (path, server)
-        ?
-        [
-            $"The replaced state of {group.Name} is saved on {(server is null ? "the contacted client" : $"server {server}")}. "
-                + "To get it back, run this there:",
-            $"  raftctl backup restore {(path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path)} --yes",
-        ]
-        : [];
+    private static IEnumerable<string> AdviceOnUndo(BackupGroup group)
+    {
+        if (group.Replaced is not (var path, var server) replaced)
+        {
+            yield break;
+        }
+
+        var holder = server is null ? "the contacted client" : $"server {server}";
+        yield return $"The state of {group.Name} from just before its replacement is saved on {holder}. To get it back, run this "
+            + "there, with your URL and credentials:";
+        yield return $"  raftctl backup restore {QuoteForShell(path)} --yes";
+        if (replaced.EarlierPaths is [_, ..] earlier)
+        {
+            yield return "If this has repeated an interrupted restore, the state from before both is in an earlier file: "
+                + string.Join(", ", earlier.Select(QuoteForShell));
+        }
+    }
+
+    private static string QuoteForShell(string path) =>
+        path.All(static letter => char.IsLetterOrDigit(letter) || @"/\:._-".Contains(letter)) ? path : $"'{path}'";
 
     private static IEnumerable<string> WarningsOf(BackupGroup group)
     {

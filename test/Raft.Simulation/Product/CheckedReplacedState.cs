@@ -24,8 +24,11 @@ internal sealed class CheckedReplacedState(Service service, Rewind rewind) : IRe
         service.Rewinds.Add(rewind);
         service.Cluster.Coverage.Count("replaced state saved", service.Name);
         _isSaved = true;
-        return new ReplacedState("simulated", Server: null);
+        return new ReplacedState("simulated");
     }
+
+    // It keeps no file, but may be told to only after a restore that has saved one.
+    public void DeleteExpired() => OnMayBeReplaced();
 
     public void OnMayBeReplaced()
     {
