@@ -72,17 +72,20 @@ public sealed class RecoveryObjectionTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Member_that_listens_but_is_silent_prevents_the_recovery_unless_forced(bool isForced)
+    [InlineData(false, false, "akka.tcp")]
+    [InlineData(true, false, "akka.tcp")]
+    [InlineData(false, true, "akka.tcp")]
+    [InlineData(false, false, "akka.ssl.tcp")]
+    [InlineData(true, false, "akka.ssl.tcp")]
+    public async Task Member_that_listens_but_is_silent_prevents_the_recovery_unless_forced(
+        bool isForced, bool hasMoved, string scheme)
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var plan = Plan(
-        [
-            CreateServer(1) with { Address = "akka.tcp://raft@127.0.0.1:0" },
-            CreateServer(2) with { Address = $"akka.tcp://raft@{silent.LocalEndpoint}" },
-        ]);
+        var listening = CreateServer(2) with { Address = $"{scheme}://raft@{silent.LocalEndpoint}" };
+        var plan = hasMoved
+            ? Plan([CreateServer(1), CreateServer(2)]) with { Next = new([CreateServer(1), listening]) }
+            : Plan([CreateServer(1), listening]);
         var config = ConfigurationFactory.Empty.WithFallback(RaftSettings.DefaultConfig());
         var members = new FormerMembers(config, "kv", plan, TextWriter.Null)
         {
@@ -92,7 +95,7 @@ public sealed class RecoveryObjectionTests
 
         var objection = await members.FindObjectionAsync(TimeProvider.System);
 
-        Assert.Equal(!isForced, objection?.EndsWith("add --force", StringComparison.Ordinal) == true);
+        Assert.Equal(!isForced, objection?.Contains("add --force", StringComparison.Ordinal) == true);
         Assert.Equal(isForced, objection is null);
     }
 

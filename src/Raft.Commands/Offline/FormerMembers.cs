@@ -28,7 +28,9 @@ internal sealed class FormerMembers(Config config, string group, RecoveryPlan pl
     /// <summary>Returns why the group must not be recovered; null if it may.</summary>
     public async Task<string?> FindObjectionAsync(TimeProvider time)
     {
-        var others = plan.Before.Configuration.Servers.RemoveAll(server => server.Id == plan.Server);
+        // After an earlier recovery, the members may run at their new addresses.
+        var others = plan.Before.Configuration.Servers.Concat(plan.Next.Servers)
+            .Where(server => server.Id != plan.Server).DistinctBy(static server => server.Address).ToList();
         var areListening = await Task.WhenAll(others.Select(IsListeningAsync));
         ListeningMember[] members =
             [.. others.Where((_, position) => areListening[position]).Select(static server => new ListeningMember(server, null))];
@@ -38,23 +40,19 @@ internal sealed class FormerMembers(Config config, string group, RecoveryPlan pl
         }
 
         await output.WriteLineAsync($"asking   {string.Join(", ", members.Select(static member => member.Server.Id))}");
-        ActorSystem system;
+        ActorSystem? system = null;
         try
         {
             system = CreateSystem();
+            return await AskAsync(system, members, time);
         }
         catch (Exception failure) when (failure is RaftConfigurationException or RemoteTransportException or AggregateException)
         {
             return FindDoubt(members) is { } doubt ? $"{doubt}. Failed to ask them: {failure.GetBaseException().Message}" : null;
         }
-
-        try
-        {
-            return await AskAsync(system, members, time);
-        }
         finally
         {
-            await system.Terminate();
+            await (system?.Terminate() ?? Task.CompletedTask);
         }
     }
 
