@@ -104,7 +104,7 @@ internal sealed class JournalRecovery(NodeState state, NodeOutput output, Retain
         {
             output.Logger.Warning(
                 "{Server} started with an empty journal and is not listed as a voter in raft.servers: it waits to be added to "
-                    + "a group",
+                    + "a group. For a new cluster, list all servers, as in Raft__Servers=n1@host:port,n2@host:port,n3@host:port",
                 state.Name);
         }
     }

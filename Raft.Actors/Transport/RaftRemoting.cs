@@ -107,8 +107,8 @@ public static class RaftRemoting
             throw new RaftConfigurationException(
                 $"{Tcp}.ssl.certificate.path = '{path}': the certificate is {holder}, but this is server {server}, so its "
                 + "peers would reject it; use a certificate that identifies this server "
-                + $"({CertificateUri.OfServer(server.Group, new ServerId(server.Name))}), or list the certificate in "
-                + "raft.tls.servers");
+                + $"({CertificateUri.OfServer(server.Group, new ServerId(server.Name))}), as from 'raftctl certificates "
+                + $"--renew' with {server.Group} in --group, or list the certificate in raft.tls.servers");
         }
     }
 }

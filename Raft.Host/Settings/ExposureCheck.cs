@@ -59,12 +59,13 @@ internal static class ExposureCheck
             yield return new ExposedListener(remoting, isAllowed ? InsecureMode.Off : InsecureMode.On);
         }
 
+        const string Users = "host.http.users; add one with Host__Http__Users=NAME:ROLE:TOKEN, as read, write or operate";
         var http = configuration.Host.Http;
         var missing = (http.IsSecure, configuration.Host.Users.IsOpen) switch
         {
             (true, false) => null,
-            (true, true) => "no users (host.http.users)",
-            (false, true) => "no TLS (https://) and no users (host.http.users)",
+            (true, true) => $"no users ({Users})",
+            (false, true) => $"no TLS (https://) and no users ({Users})",
             _ => "no TLS (https://), so its users' tokens are sent in clear text",
         };
         if (missing is not null && (http.Address is not { } address || !IPAddress.IsLoopback(address)))

@@ -167,7 +167,8 @@ internal sealed record NodeConfiguration(
         {
             bindHost = publicHost.Length > 0 ? publicHost : ownAddress?.Host ?? throw new RaftConfigurationException(
                 $"{Tcp}.hostname is not set, and raft.servers has no entry for '{raft.ServerId}' to take it from; "
-                + "set it (Raft__Address) to the address at which the other servers reach this one");
+                + $"list all servers, as in Raft__Servers={raft.ServerId}@host:port,…, or set Raft__Address to the host:port at "
+                + "which the other servers reach this one");
         }
 
         if (publicHost.Length == 0)

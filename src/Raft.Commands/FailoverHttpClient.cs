@@ -155,7 +155,10 @@ internal sealed class FailoverHttpClient(
         {
             var isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError
                 or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError;
-            throw NoResponse($": {failure.GetBaseException().Message.TrimEnd('.')}", isUnsent, failure);
+            var hint = failure.HttpRequestError == HttpRequestError.SecureConnectionError
+                ? $" (if its certificate is from your own CA, set {ServerClient.AuthorityVariable} to that CA's authority.pem)"
+                : null;
+            throw NoResponse($": {failure.GetBaseException().Message.TrimEnd('.')}{hint}", isUnsent, failure);
         }
         catch (OperationCanceledException timedOut) when (!cancellationToken.IsCancellationRequested)
         {

@@ -26,7 +26,8 @@ internal static class RaftSettingsReader
             Metadata = ReadMetadata(raft.GetValue("metadata")),
             Group = raft.GetString("group") ?? string.Empty,
             ServerId = serverId.Length == 0
-                ? throw new RaftConfigurationException("raft.server-id = '': give each server of the group a unique id")
+                ? throw new RaftConfigurationException(
+                    "raft.server-id = '': give each server of the group a unique id, as in Raft__ServerId=n1")
                 : ParseServerId(serverId, "raft.server-id"),
         };
         return SettingsBinder.Bind(settings, complete).Validate();
