@@ -119,6 +119,17 @@ public sealed class LoadSheddingTests
     }
 
     [Fact]
+    public void Service_time_is_not_sustained_by_the_first_commands_of_a_cold_process()
+    {
+        var meter = new ServiceTimeMeter();
+
+        meter.Record(TimeSpan.FromMilliseconds(90), commands: 1, TimeSpan.Zero);
+        meter.Record(TimeSpan.FromMilliseconds(30), commands: 1, TimeSpan.Zero);
+
+        Assert.Equal(new ServiceTime(TimeSpan.FromMilliseconds(60), TimeSpan.Zero), meter.Read(TimeSpan.Zero));
+    }
+
+    [Fact]
     public void Commit_rate_predicts_a_narrow_disk_but_ignores_the_latency_of_small_writes()
     {
         const int Mebibyte = 1024 * 1024;

@@ -2,7 +2,10 @@ namespace Raft.Actors.StateMachine.Replica.Workers;
 
 /// <summary>The time that one command takes in a stage of the state machine, without waiting.</summary>
 /// <param name="Recent">The mean of the latest commands. It reacts at once, also to a pause of the process.</param>
-/// <param name="Sustained">The same without the slowest measurement, so that one pause does not count.</param>
+/// <param name="Sustained">
+/// The same without the slowest measurement, so that one pause does not count. It is zero while there are few others, because
+/// the first commands of a process wait for the JIT compiler.
+/// </param>
 internal readonly record struct ServiceTime(TimeSpan Recent, TimeSpan Sustained);
 
 /// <summary>
@@ -44,7 +47,10 @@ internal sealed class ServiceTimeMeter
         _windows.RemoveRange(0, isOutdated ? _windows.Count : Math.Max(0, _windows.Count + 1 - MaxWindows));
         _windows.Add(_open);
         _open = default;
-        _last = new Measurement(new ServiceTime(MeanWithout(-1), MeanWithout(FindSlowest())), now);
+        var (recent, rest) = (SumWithout(-1), SumWithout(FindSlowest()));
+        var isSustained = rest.Time >= MeanSpan || rest.Commands >= CommandsPerWindow;
+        var sustained = isSustained ? rest.Time / rest.Commands : TimeSpan.Zero;
+        _last = new Measurement(new ServiceTime(recent.Time / recent.Commands, sustained), now);
     }
 
     /// <summary>Returns the time per command; zero if no measurement is recent.</summary>
@@ -65,7 +71,7 @@ internal sealed class ServiceTimeMeter
         return slowest;
     }
 
-    private TimeSpan MeanWithout(int ignored)
+    private (TimeSpan Time, int Commands) SumWithout(int ignored)
     {
         var time = TimeSpan.Zero;
         var commands = 0;
@@ -78,7 +84,7 @@ internal sealed class ServiceTimeMeter
             }
         }
 
-        return commands == 0 ? TimeSpan.Zero : time / commands;
+        return (time, commands);
     }
 
     private sealed record Measurement(ServiceTime Time, TimeSpan At);
