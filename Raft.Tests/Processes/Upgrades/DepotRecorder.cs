@@ -20,6 +20,9 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
     {
         Directory.CreateDirectory(recording.Folder);
         await RunClusterAsync();
+
+        // A recovery is refused once a former member leads.
+        await Task.WhenAll(_group.Hosts.Zip(DepotRecording.Providers, RecoverAloneAsync));
         await Task.WhenAll(_group.Hosts.Zip(DepotRecording.Providers, RunAloneAsync));
 
         // Without owners and psql's own commands, any client can load the dump.
@@ -134,17 +137,23 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         n3.Kill();
     }
 
-    private async Task RunAloneAsync(HostProcess host, string provider)
+    private async Task RecoverAloneAsync(HostProcess host, string provider)
     {
-        using var depot = new DepotClient(host);
         var self = $"{host.Id}@{_group.AddressOf(host)}";
         var environment = host.Options.Environment.Remove("Raft__StateMachine__MaxVersion").SetItem("Raft__Servers", self);
         host.SetEnvironment(provider == "files" ? environment : environment
             .Remove("Raft__Backup__EncryptionKey")
             .SetItem("Raft__Backup__Url", provider == "sqlite" ? _group.Path("compressed") : "none"));
         await RecoverAsync(host, self, provider);
+    }
+
+    private async Task RunAloneAsync(HostProcess host, string provider)
+    {
+        using var depot = new DepotClient(host);
         host.Start();
         await depot.AwaitReadinessAsync();
+        await depot.SendAsync("POST /raft/timers/resume");
+        await depot.SendAsync("POST /raft/outbox/resume");
         await Poll.UntilAsync(async () => (int)(await depot.StatusAsync("orders"))["stateMachineVersion"]! == 1);
         if (provider == "files")
         {

@@ -32,8 +32,6 @@ internal sealed partial record Mutation
             "isForeign ? EffectKinds.All : ", string.Empty, needs: "backup,new cluster"),
         ForTyped("outbox: a recovery logs no pause", "Typed/Transactions/TypedStateMachine.Replica.cs",
             "if (header.IsPauseDue)", "if (header.IsPauseDue && !header.IsInitialized)", needs: "recover"),
-        ForTyped("outbox: a recovered leader delivers before its pause", "Typed/TypedReplica.cs",
-            "HasFlag(EffectKinds.Outbox) || rows.Header.IsPauseDue;", "HasFlag(EffectKinds.Outbox);", needs: "recover"),
         ForTyped("outbox: a transfer does not wait", "Typed/TypedReplica.cs", "_relay.IsIdle", "true"),
     ];
 
