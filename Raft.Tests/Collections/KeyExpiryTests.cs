@@ -89,7 +89,7 @@ public sealed class KeyExpiryTests
                     break;
             }
 
-            ((ITimedStateMachine)machine).UseLogTimeEstimate(() => logTime);
+            ((ITimedStateMachine)machine).UseClock(() => new(logTime, logTime, GroupLevel.First));
             var keys = (KeyValueQueryResult.KeyList)Query(machine, KeyValueQuery.List(default, default, 10));
             Assert.Equal(
                 model.Select(static pair => (pair.Key, pair.Value < 0 ? 0 : pair.Value)).Order(),

@@ -9,13 +9,20 @@ internal static class GroupLevel
     /// <summary>The level of 0.3.0, whose data and messages do not state it.</summary>
     public const int First = 1;
 
+    /// <summary>The level from which a key is absent once its time has passed, and from which it can be incremented.</summary>
+    public const int ExactExpiry = 3;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Newest = 2;
+    public const int Newest = 3;
 
     /// <summary>The highest level that the previous release supports.</summary>
     public const int OfPreviousRelease = 1;
 
-    private static readonly (int Level, string Feature)[] Features = [(2, "restores of backups from groups at level 2")];
+    private static readonly (int Level, string Feature)[] Features =
+    [
+        (ExactExpiry, "restores of backups from groups at a higher level"),
+        (ExactExpiry, "increments of keys, deletions by prefix, and keys that are absent as soon as their time has passed"),
+    ];
 
     // Statuses compare their lists by reference.
     private static readonly ImmutableArray<string>[] Waiting =

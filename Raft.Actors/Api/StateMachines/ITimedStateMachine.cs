@@ -12,14 +12,17 @@ internal interface ITimedStateMachine
     /// </summary>
     TimedCommand? Next { get; }
 
-    /// <summary>
-    /// Provides an estimate of the current log time, in milliseconds, with which a query can say how much time is left. It
-    /// differs between the replicas, so no command may use it.
-    /// </summary>
-    void UseLogTimeEstimate(Func<long> estimate)
+    /// <summary>Provides the clock for queries. A command has its own time, and must not use this one.</summary>
+    void UseClock(Func<ReplicaTime> clock)
     {
     }
 }
+
+/// <summary>The time of a replica between two commands, in milliseconds.</summary>
+/// <param name="LogTime">The log time of the last applied entry, which need not be a command.</param>
+/// <param name="EstimatedLogTime">That time, plus the time since. It differs between the replicas.</param>
+/// <param name="Level">The group's level at that entry.</param>
+internal readonly record struct ReplicaTime(long LogTime, long EstimatedLogTime, int Level);
 
 /// <summary>
 /// A command that the leader appends on the state machine's behalf once it is due. Like any command, it is applied at the
@@ -31,4 +34,8 @@ internal interface ITimedStateMachine
 /// The command may be applied more than once. It may also be late, for example while the group has no leader. If applying
 /// it leaves <see cref="ITimedStateMachine.Next"/> unchanged, the leader logs a warning, and repeats it once per second.
 /// </remarks>
-internal sealed record TimedCommand(long LogTime, object Command);
+internal sealed record TimedCommand(long LogTime, object Command)
+{
+    /// <summary>How many times the leader appends the command at once, for a backlog that one command cannot clear.</summary>
+    public int Repeats { get; init; } = 1;
+}

@@ -26,6 +26,6 @@ internal interface ITimerQueue
         public long? GetNextDue(long clockOffset) => machine.Next?.LogTime;
 
         public IEnumerable<Apply> GetDue(long logTime, long clockOffset) =>
-            machine.Next is { } next && next.LogTime <= logTime ? [new Apply(next.Command)] : [];
+            machine.Next is { } next && next.LogTime <= logTime ? Enumerable.Repeat(new Apply(next.Command), next.Repeats) : [];
     }
 }

@@ -139,7 +139,8 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         if (_machine != state.Machine)
         {
             _machine = state.Machine;
-            (_machine as ITimedStateMachine)?.UseLogTimeEstimate(() => state.Sessions.Time + (long)IdleTime.TotalMilliseconds);
+            (_machine as ITimedStateMachine)?.UseClock(
+                () => new(state.Sessions.Time, state.Sessions.Time + (long)IdleTime.TotalMilliseconds, state.Level));
         }
     }
 

@@ -87,12 +87,11 @@ internal sealed class KeyValueClient(RaftClient client)
             {
                 while (await MoveNextUnlessCompactedAsync(batches).ConfigureAwait(false))
                 {
-                    foreach (var change in batches.Current)
+                    // The copy lacks the keys that were overdue when it was read, and their deletion is no news.
+                    if (batches.Current.RemoveAll(change => !copy.Apply(change)) is { IsEmpty: false } news)
                     {
-                        copy.Apply(change);
+                        yield return news;
                     }
-
-                    yield return batches.Current;
                 }
             }
         }
@@ -141,13 +140,14 @@ internal sealed class KeyValueClient(RaftClient client)
     private async Task<KeyValueCopy?> TryCopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
     {
         var copy = new KeyValueCopy();
-        var page = await AddPageAsync(copy, prefix, default, cancellationToken).ConfigureAwait(false);
+        var page = await AddPageAsync(copy, KeyValueQuery.Page(prefix, default), cancellationToken).ConfigureAwait(false);
         while (page.Truncated)
         {
             var before = copy.Index;
             var source = copy.Source;
-            page = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellationToken).ConfigureAwait(false);
-            if (!copy.Source.Continues(source))
+            var next = KeyValueQuery.Page(prefix, page.Entries[^1].Key) with { Since = page.Time };
+            page = await AddPageAsync(copy, next, cancellationToken).ConfigureAwait(false);
+            if (!copy.Source.Continues(source) || page.IsOverdueTruncated)
             {
                 return null;
             }
@@ -157,15 +157,20 @@ internal sealed class KeyValueClient(RaftClient client)
             {
                 return null;
             }
+
+            foreach (var key in page.Overdue)
+            {
+                copy.Apply(new KeyChange(copy.Index, key, null));
+            }
         }
 
         return copy;
     }
 
     private async Task<KeyValueQueryResult.Page> AddPageAsync(
-        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellationToken)
+        KeyValueCopy copy, KeyValueQuery query, CancellationToken cancellationToken)
     {
-        var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
+        var read = new Read(query.Encode());
         var (page, response) = await ReadAsync<KeyValueQueryResult.Page>(read, cancellationToken).ConfigureAwait(false);
 
         copy.Index = response.Revision;

@@ -16,14 +16,17 @@ internal sealed class KeyValueCopy
     /// <summary>The history to which <see cref="Index"/> refers.</summary>
     public ChangeSource Source { get; set; }
 
-    public void Apply(KeyChange change)
+    /// <summary>Applies a change. Returns false if it removes a key that the copy lacks.</summary>
+    public bool Apply(KeyChange change)
     {
-        _entries.Remove(KeyValueEntry.Probe(change.Key));
+        var existed = _entries.Remove(KeyValueEntry.Probe(change.Key));
         if (change.Value is { } value)
         {
             // Copy the bytes, because a slice would keep its whole message in memory.
             _entries.Add(new KeyValueEntry(change.Key.ToArray(), value.ToArray(), change.Index));
         }
+
+        return existed || change.Value is not null;
     }
 
     /// <summary>Replaces the entries with those of a newer copy, and returns the differences in version order.</summary>

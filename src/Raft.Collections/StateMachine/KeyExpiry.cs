@@ -35,13 +35,65 @@ internal sealed class KeyExpiry
     private readonly SortedSet<ExpiringEntry> _entries = new(ByExpiry);
     private long _batches;
 
+    // The bytes of batches by which the deletions must outpace the writes. It only sets the pace, and is no part of the state.
+    private long _debt;
+
+    // The keys whose time ends before _measuredAt, so that each key is counted once.
+    private long _measuredAt;
+    private (long Keys, long Bytes) _overdue;
+
     public int Count => _entries.Count;
 
     public static bool IsCommand(ReadOnlySpan<byte> bytes) => KeyValueCommandCodec.Is(Kind, bytes);
 
-    public void Add(ExpiringEntry entry) => _entries.Add(entry);
+    public void Add(ExpiringEntry entry)
+    {
+        _entries.Add(entry);
+        CountIfMeasured(entry, 1);
+    }
 
-    public void Remove(ExpiringEntry entry) => _entries.Remove(entry);
+    public void Remove(ExpiringEntry entry)
+    {
+        _entries.Remove(entry);
+        CountIfMeasured(entry, -1);
+    }
+
+    /// <summary>Records a new key. While others are overdue, the next commands delete twice as many as were added.</summary>
+    public void OnWritten(ExpiringEntry entry, long now)
+    {
+        if (HasOverdue(now))
+        {
+            _debt += 2 * BatchBytesOf(entry);
+        }
+    }
+
+    /// <summary>Returns the number of keys whose time has passed, and the size of their keys and values.</summary>
+    public (long Keys, long Bytes) MeasureOverdue(long now)
+    {
+        if (!HasOverdue(now))
+        {
+            return default;
+        }
+
+        if (now < _measuredAt)
+        {
+            _measuredAt = 0;
+            _overdue = default;
+        }
+
+        var since = _measuredAt;
+        _measuredAt = now;
+        foreach (var entry in FindOverdue(since, now))
+        {
+            CountIfMeasured(entry, 1);
+        }
+
+        return _overdue;
+    }
+
+    /// <summary>Returns the keys that still existed at one time of the clock, and are overdue at a later one.</summary>
+    public IEnumerable<ExpiringEntry> FindOverdue(long since, long now) =>
+        since < now ? _entries.GetViewBetween(new(default, default, 0, since), new(default, default, 0, now)) : [];
 
     /// <summary>Returns the command that deletes the next key; null if no key has a time to live.</summary>
     public TimedCommand? FindNext(KeyClock clock)
@@ -56,7 +108,10 @@ internal sealed class KeyExpiry
         writer.Byte(KeyValueCommandCodec.FormatVersion);
         writer.Byte(Kind);
         writer.Index(_batches);
-        return new TimedCommand(clock.LogTime + Math.Max(0, first.ExpiresAt + 1 - clock.Now), writer.ToArray());
+        return new TimedCommand(clock.LogTime + Math.Max(0, first.ExpiresAt + 1 - clock.Now), writer.ToArray())
+        {
+            Repeats = HasOverdue(clock.Now) ? (int)Math.Min(int.MaxValue, 1 + (_debt / MaxBatchBytes)) : 1,
+        };
     }
 
     /// <summary>Returns the next batch of overdue keys, which the caller must remove.</summary>
@@ -65,17 +120,31 @@ internal sealed class KeyExpiry
         _batches++;
         var batch = new List<ExpiringEntry>();
         var bytes = 0;
-        foreach (var entry in _entries.TakeWhile(entry => entry.ExpiresAt < clock.Now))
+        foreach (var entry in _entries.TakeWhile(entry => entry.IsOverdue(clock.Now)))
         {
-            bytes += entry.Key.Length + BatchBytesPerKey;
+            bytes += BatchBytesOf(entry);
             if (batch.Count > 0 && bytes > MaxBatchBytes)
             {
-                break;
+                _debt = Math.Max(0, _debt - MaxBatchBytes);
+                return batch;
             }
 
             batch.Add(entry);
         }
 
+        _debt = 0;
         return batch;
+    }
+
+    private static int BatchBytesOf(ExpiringEntry entry) => entry.Key.Length + BatchBytesPerKey;
+
+    private bool HasOverdue(long now) => _entries.Min is { } first && first.IsOverdue(now);
+
+    private void CountIfMeasured(ExpiringEntry entry, int sign)
+    {
+        if (entry.IsOverdue(_measuredAt))
+        {
+            _overdue = (_overdue.Keys + sign, _overdue.Bytes + (sign * entry.Size));
+        }
     }
 }

@@ -6,11 +6,20 @@ namespace Raft.Collections.StateMachine;
 /// <param name="Version">The revision of the command that wrote the value.</param>
 internal record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version)
 {
+    /// <summary>The size of the key and the value, in bytes.</summary>
+    public long Size => Key.Length + (long)Value.Length;
+
+    public static KeyValueEntry Create(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long version, long? expiresAt) =>
+        expiresAt is { } at ? new ExpiringEntry(key, value, version, at) : new KeyValueEntry(key, value, version);
+
     /// <summary>Creates a placeholder entry for looking up a key.</summary>
     public static KeyValueEntry Probe(ReadOnlyMemory<byte> key) => new(key, default, 0);
 
     /// <summary>Returns the entry with a version that is not below the given one.</summary>
     public KeyValueEntry AtLeast(long version) => Version < version ? this with { Version = version } : this;
+
+    /// <summary>Returns whether the key's time has passed at a time of the <see cref="KeyClock"/>.</summary>
+    public bool IsOverdue(long now) => this is ExpiringEntry expiring && expiring.ExpiresAt < now;
 }
 
 /// <summary>An entry with a time to live. It is a type of its own, so that a permanent key takes no memory for it.</summary>

@@ -27,6 +27,9 @@ internal static class KeyValueFields
 
     public static ReadOnlyMemory<byte> Value(this ref WireReader reader) => reader.Bytes(0, KeyValueLimits.MaxValueBytes);
 
+    /// <summary>Reads the milliseconds that a key has left, or null for a permanent key.</summary>
+    public static long? TimeLeft(this ref WireReader reader) => reader.Signed() is >= 0 and var left ? left : null;
+
     public static ReadOnlyMemory<byte> Bytes(this ref WireReader reader, int min, int max)
     {
         var bytes = reader.Bytes();

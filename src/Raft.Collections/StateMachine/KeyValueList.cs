@@ -1,38 +1,79 @@
 namespace Raft.Collections.StateMachine;
 
 /// <summary>Lists keys by prefix, page by page. It seeks to the first match instead of scanning all keys.</summary>
-internal static class KeyValueList
+/// <param name="entries">The store's entries.</param>
+/// <param name="minVersion">The lowest version that any key shows.</param>
+/// <param name="now">The time by which overdue keys are left out; null if a key exists until it has been deleted.</param>
+internal sealed class KeyValueList(ImmutableSortedSet<KeyValueEntry> entries, long minVersion, long? now)
 {
+    // The largest first entry of a page leaves this much of Akka.Remote's default frame.
+    private const int MaxOverdueBytes = 24 * 1024;
+    private const int BytesPerOverdueKey = 4;
+
     /// <summary>Lists the keys that have the query's prefix and sort after its start key, up to the size limits.</summary>
-    public static KeyValueQueryResult.KeyList Keys(
-        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion, Func<KeyValueEntry, long?> timeLeft)
+    public KeyValueQueryResult.KeyList Keys(KeyValueQuery query, Func<KeyValueEntry, long?> timeLeft)
     {
-        var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
-        var keys = listed.Select(entry => new ListedKey(entry.Key, entry.AtLeast(minVersion).Version, timeLeft(entry)));
-        return new([.. keys], truncated);
+        var (listed, truncated) = Take(query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
+        return new([.. listed.Select(entry => new ListedKey(entry.Key, entry.Version, timeLeft(entry)))], truncated);
     }
 
     /// <summary>Lists keys like <see cref="Keys"/>, but includes their values.</summary>
-    public static KeyValueQueryResult.Page Page(
-        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion, long lastCommand)
+    public KeyValueQueryResult.Range Range(KeyValueQuery query, Func<KeyValueEntry, long?> timeLeft)
     {
-        var (listed, truncated) =
-            Take(entries, query, KeyValueLimits.MaxPageBytes, static entry => entry.Key.Length + entry.Value.Length);
-        return new([.. listed.Select(entry => entry.AtLeast(minVersion))], truncated, lastCommand);
+        var (listed, truncated) = Take(query, KeyValueLimits.MaxPageBytes, static entry => entry.Size);
+        var range = listed.Select(entry => new RangeEntry(entry.Key, entry.Value, entry.Version, timeLeft(entry)));
+        return new([.. range], truncated);
     }
 
-    private static (List<KeyValueEntry> Listed, bool Truncated) Take(
-        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, int maxBytes, Func<KeyValueEntry, int> size)
+    /// <summary>Lists one page of a copy, with what its reader needs to bring the earlier pages to the same moment.</summary>
+    public KeyValueQueryResult.Page Page(KeyValueQuery query, long lastCommand, KeyExpiry expiry)
+    {
+        var (listed, truncated) = Take(query, KeyValueLimits.MaxPageBytes, static entry => entry.Size);
+        var page = new KeyValueQueryResult.Page([.. listed], truncated, lastCommand);
+        if (now is not { } time || !query.AcceptsTime)
+        {
+            return page;
+        }
+
+        // An earlier page without a time was read at a lower level, and so has all overdue keys.
+        var since = query.After.IsEmpty ? time : query.Since ?? 0;
+        var overdue = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>();
+        var bytes = 0;
+        foreach (var entry in expiry.FindOverdue(since, time).Where(entry => entry.Key.Span.StartsWith(query.Key.Span)))
+        {
+            bytes += entry.Key.Length + BytesPerOverdueKey;
+            if (bytes > MaxOverdueBytes)
+            {
+                return page with { Time = time, IsOverdueTruncated = true };
+            }
+
+            overdue.Add(entry.Key);
+        }
+
+        return page with { Time = time, Overdue = overdue.ToImmutable() };
+    }
+
+    /// <summary>Returns the keys that one command may delete, and whether more have the prefix.</summary>
+    public (List<KeyValueEntry> Listed, bool Truncated) FindToDelete(ReadOnlyMemory<byte> prefix) => Take(
+        KeyValueQuery.List(prefix, default, KeyValueLimits.MaxTransactionKeys), KeyValueLimits.MaxPageBytes,
+        static entry => entry.Key.Length);
+
+    private (List<KeyValueEntry> Listed, bool Truncated) Take(KeyValueQuery query, int maxBytes, Func<KeyValueEntry, long> size)
     {
         var limit = Math.Min(query.Limit, KeyValueLimits.MaxListedKeys);
         var listed = new List<KeyValueEntry>();
-        var bytes = 0;
-        for (var position = FindStart(entries, query.Key, query.After); position < entries.Count; position++)
+        var bytes = 0L;
+        for (var position = FindStart(query.Key, query.After); position < entries.Count; position++)
         {
             var entry = entries[position];
             if (!entry.Key.Span.StartsWith(query.Key.Span))
             {
                 break;
+            }
+
+            if (now is { } time && entry.IsOverdue(time))
+            {
+                continue;
             }
 
             bytes += size(entry);
@@ -41,14 +82,13 @@ internal static class KeyValueList
                 return (listed, true);
             }
 
-            listed.Add(entry);
+            listed.Add(entry.AtLeast(minVersion));
         }
 
         return (listed, false);
     }
 
-    private static int FindStart(
-        ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)
+    private int FindStart(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)
     {
         var startsAfter = after.Length > 0 && after.Span.SequenceCompareTo(prefix.Span) >= 0;
         var position = entries.IndexOf(KeyValueEntry.Probe(startsAfter ? after : prefix));

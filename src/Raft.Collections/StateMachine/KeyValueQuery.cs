@@ -19,6 +19,9 @@ internal enum KeyValueQueryKind : byte
 
     /// <summary>Reads the usage and the quota.</summary>
     Usage = 5,
+
+    /// <summary>Lists the keys with a prefix, including their values and their times to live.</summary>
+    Range = 6,
 }
 
 /// <summary>A query of the key-value state machine.</summary>
@@ -34,6 +37,14 @@ internal readonly record struct KeyValueQuery(
 {
     private const byte FormatVersion = 2;
 
+    // A limit that no earlier release sends, and that each one lowers to its maximum. It asks for a page with a time.
+    private const int TimedPageLimit = KeyValueLimits.MaxListedKeys + 1;
+
+    /// <summary>The <see cref="KeyValueQueryResult.Page.Time"/> of the previous page, if it had one.</summary>
+    public long? Since { get; init; }
+
+    public bool AcceptsTime => Limit == TimedPageLimit;
+
     public static KeyValueQuery Get(ReadOnlyMemory<byte> key) => new(KeyValueQueryKind.Get, key);
 
     public static KeyValueQuery Count() => new(KeyValueQueryKind.Count, default);
@@ -44,7 +55,10 @@ internal readonly record struct KeyValueQuery(
         new(KeyValueQueryKind.List, prefix, after, limit);
 
     public static KeyValueQuery Page(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after) =>
-        new(KeyValueQueryKind.Page, prefix, after, KeyValueLimits.MaxListedKeys);
+        new(KeyValueQueryKind.Page, prefix, after, TimedPageLimit);
+
+    public static KeyValueQuery Range(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, int limit) =>
+        new(KeyValueQueryKind.Range, prefix, after, limit);
 
     public byte[] Encode()
     {
@@ -54,6 +68,11 @@ internal readonly record struct KeyValueQuery(
         writer.Bytes(Key.Span);
         writer.Bytes(After.Span);
         writer.Signed(Limit);
+        if (Since is { } since)
+        {
+            writer.Index(since);
+        }
+
         return writer.ToArray();
     }
 
@@ -70,6 +89,7 @@ internal readonly record struct KeyValueQuery(
         var key = reader.Bytes(0, KeyValueLimits.MaxKeyBytes);
         var after = reader.Bytes(0, KeyValueLimits.MaxKeyBytes);
         var limit = reader.SignedInt();
-        return Enum.IsDefined(kind) && limit >= 0 ? new KeyValueQuery(kind, key, after, limit) : null;
+        long? since = kind == KeyValueQueryKind.Page && reader.Remaining > 0 ? reader.Index() : null;
+        return Enum.IsDefined(kind) && limit >= 0 ? new KeyValueQuery(kind, key, after, limit) { Since = since } : null;
     }
 }

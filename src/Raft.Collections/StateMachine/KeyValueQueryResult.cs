@@ -11,6 +11,8 @@ internal abstract record KeyValueQueryResult
     private const byte KeysKind = 3;
     private const byte PageKind = 4;
     private const byte UsageKind = 5;
+    private const byte RangeKind = 6;
+    private const byte TimedPageKind = 7;
 
     private KeyValueQueryResult()
     {
@@ -50,7 +52,25 @@ internal abstract record KeyValueQueryResult
     /// The last index that this server has published to its change feed. The read's own index may belong to an entry without
     /// a command, which a watcher would wait for forever.
     /// </param>
-    public sealed record Page(ImmutableArray<KeyValueEntry> Entries, bool Truncated, long LastCommand) : KeyValueQueryResult;
+    public sealed record Page(ImmutableArray<KeyValueEntry> Entries, bool Truncated, long LastCommand) : KeyValueQueryResult
+    {
+        /// <summary>The <see cref="KeyClock"/>'s time of the read; null if a key exists until it has been deleted.</summary>
+        public long? Time { get; init; }
+
+        /// <summary>
+        /// The keys that have become absent since the previous page, although no change has deleted them yet. A page without a
+        /// time has none.
+        /// </summary>
+        public ImmutableArray<ReadOnlyMemory<byte>> Overdue { get; init; } = [];
+
+        /// <summary>Whether those keys are too many to list, so that the reader must start again.</summary>
+        public bool IsOverdueTruncated { get; init; }
+    }
+
+    /// <summary>The result of a range query.</summary>
+    /// <param name="Entries">The entries, ordered by key bytes.</param>
+    /// <param name="Truncated">Whether more entries follow.</param>
+    public sealed record Range(ImmutableArray<RangeEntry> Entries, bool Truncated) : KeyValueQueryResult;
 
     public byte[] Encode()
     {
@@ -88,14 +108,17 @@ internal abstract record KeyValueQueryResult
 
                 break;
             case Page page:
-                writer.Byte(PageKind);
-                writer.Bool(page.Truncated);
-                writer.Signed(page.LastCommand);
-                foreach (var entry in page.Entries)
+                WritePage(ref writer, page);
+                break;
+            case Range range:
+                writer.Byte(RangeKind);
+                writer.Bool(range.Truncated);
+                foreach (var entry in range.Entries)
                 {
-                    writer.Signed(entry.Version);
                     writer.Bytes(entry.Key.Span);
                     writer.Bytes(entry.Value.Span);
+                    writer.Signed(entry.Version);
+                    writer.Signed(entry.TimeToLive ?? -1);
                 }
 
                 break;
@@ -110,15 +133,64 @@ internal abstract record KeyValueQueryResult
 
     private static KeyValueQueryResult? Read(ref WireReader reader) => reader.Byte() switch
     {
-        ValueKind => new Value(reader.Signed(), reader.Value()) { TimeToLive = ReadTimeToLive(ref reader) },
+        ValueKind => new Value(reader.Signed(), reader.Value()) { TimeToLive = reader.TimeLeft() },
         CountKind => new Count(reader.Signed(), reader.Signed()),
         UsageKind => new Usage(reader.Signed(), reader.Signed(), reader.Signed()),
         KeysKind => ReadKeys(ref reader),
         PageKind => ReadPage(ref reader),
+        TimedPageKind => ReadTimedPage(ref reader),
+        RangeKind => ReadRange(ref reader),
         _ => null,
     };
 
-    private static long? ReadTimeToLive(ref WireReader reader) => reader.Signed() is >= 0 and var left ? left : null;
+    private static void WritePage(ref WireWriter writer, Page page)
+    {
+        writer.Byte(page.Time is null ? PageKind : TimedPageKind);
+        if (page.Time is { } time)
+        {
+            writer.Index(time);
+            writer.Bool(page.IsOverdueTruncated);
+            writer.Index(page.Overdue.Length);
+            foreach (var key in page.Overdue)
+            {
+                writer.Bytes(key.Span);
+            }
+        }
+
+        writer.Bool(page.Truncated);
+        writer.Signed(page.LastCommand);
+        foreach (var entry in page.Entries)
+        {
+            writer.Signed(entry.Version);
+            writer.Bytes(entry.Key.Span);
+            writer.Bytes(entry.Value.Span);
+        }
+    }
+
+    private static Page ReadTimedPage(ref WireReader reader)
+    {
+        var time = reader.Index();
+        var isOverdueTruncated = reader.Bool();
+        var overdue = new ReadOnlyMemory<byte>[reader.Count(minimumSize: 2)];
+        for (var i = 0; i < overdue.Length; i++)
+        {
+            overdue[i] = reader.Key();
+        }
+
+        return ReadPage(ref reader) with { Time = time, Overdue = [.. overdue], IsOverdueTruncated = isOverdueTruncated };
+    }
+
+    private static Range ReadRange(ref WireReader reader)
+    {
+        var truncated = reader.Bool();
+        var entries = ImmutableArray.CreateBuilder<RangeEntry>();
+        while (reader.Remaining > 0)
+        {
+            entries.Add(new RangeEntry(reader.Key(), reader.Value(), reader.Signed(), reader.TimeLeft()));
+        }
+
+        return new Range(entries.ToImmutable(), truncated);
+    }
 
     private static Page ReadPage(ref WireReader reader)
     {
@@ -142,7 +214,7 @@ internal abstract record KeyValueQueryResult
         while (entries.Count < count)
         {
             var version = reader.Signed();
-            entries.Add(new ListedKey(reader.Key(), version, ReadTimeToLive(ref reader)));
+            entries.Add(new ListedKey(reader.Key(), version, reader.TimeLeft()));
         }
 
         return new KeyList(entries.ToImmutable(), truncated);
@@ -151,3 +223,6 @@ internal abstract record KeyValueQueryResult
 
 /// <summary>A key, its version and the milliseconds that it has left, in the result of a list query.</summary>
 internal readonly record struct ListedKey(ReadOnlyMemory<byte> Key, long Version, long? TimeToLive = null);
+
+/// <summary>A key, its value, its version and the milliseconds that it has left, in the result of a range query.</summary>
+internal readonly record struct RangeEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version, long? TimeToLive);

@@ -25,6 +25,23 @@ internal static class KeyValueQuota
 
     public static bool IsCommand(ReadOnlySpan<byte> bytes) => KeyValueCommandCodec.Is(Kind, bytes);
 
+    /// <summary>Returns the bytes by which a command changes the usage, given its key's current entry.</summary>
+    public static long GrowthOf(in KeyValueCommand command, KeyValueEntry? current)
+    {
+        var wasExpiring = current is ExpiringEntry;
+        var isExpiring = command.TimeToLive > 0 || (command.TimeToLive == KeyValueCommand.KeepTimeToLive && wasExpiring);
+        var before = current is null ? 0 : current.Size + OverheadOf(wasExpiring);
+        return command.Kind switch
+        {
+            KeyValueCommandKind.Put => command.Key.Length + command.Value.Length + OverheadOf(isExpiring) - before,
+            KeyValueCommandKind.Delete => -before,
+            KeyValueCommandKind.Renew when !wasExpiring => ExpiryOverhead,
+            _ => 0,
+        };
+
+        static int OverheadOf(bool isExpiring) => EntryOverhead + (isExpiring ? ExpiryOverhead : 0);
+    }
+
     /// <summary>Creates the request that sets the quota.</summary>
     public static Apply CreateRequest(long quotaBytes)
     {

@@ -23,6 +23,21 @@ internal enum KeyValueResultKind : byte
 
     /// <summary>The command would have increased the usage beyond the quota; nothing was changed.</summary>
     QuotaExceeded = 6,
+
+    /// <summary>The key was incremented to <see cref="KeyValueResult.Number"/>.</summary>
+    Incremented = 7,
+
+    /// <summary>The sum would have been out of range; the key still holds <see cref="KeyValueResult.Number"/>.</summary>
+    OutOfRange = 8,
+
+    /// <summary>The value to increment is no 64-bit integer; nothing was changed.</summary>
+    NotANumber = 9,
+
+    /// <summary>All keys with the prefix were deleted; <see cref="KeyValueResult.Number"/> counts them.</summary>
+    PrefixDeleted = 10,
+
+    /// <summary>More keys have the prefix than one command deletes; <see cref="KeyValueResult.Number"/> were deleted.</summary>
+    PrefixHasMore = 11,
 }
 
 /// <summary>A command's result.</summary>
@@ -36,6 +51,12 @@ internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, lon
 
     /// <summary>The failure for <see cref="KeyValueResultKind.QuotaExceeded"/>; otherwise null.</summary>
     public QuotaExceeded? Refusal { get; private init; }
+
+    /// <summary>The number that the kinds from <see cref="KeyValueResultKind.Incremented"/> on describe; otherwise 0.</summary>
+    public long Number { get; init; }
+
+    /// <summary>The milliseconds that the key of an increment has left; null if it has no time.</summary>
+    public long? TimeToLive { get; init; }
 
     public static KeyValueResult Refused(QuotaExceeded refusal) =>
         new(KeyValueResultKind.QuotaExceeded, Existed: false, Version: 0) { Refusal = refusal };
@@ -55,6 +76,12 @@ internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, lon
             writer.Signed(Refusal.QuotaBytes);
         }
 
+        if (Kind >= KeyValueResultKind.Incremented)
+        {
+            writer.Signed(Number);
+            writer.Signed(TimeToLive ?? -1);
+        }
+
         return writer.ToArray();
     }
 
@@ -68,6 +95,11 @@ internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, lon
         if (kind == KeyValueResultKind.QuotaExceeded)
         {
             return result with { Refusal = new QuotaExceeded(reader.Signed(), reader.Signed(), reader.Signed()) };
+        }
+
+        if (kind >= KeyValueResultKind.Incremented)
+        {
+            result = result with { Number = reader.Signed(), TimeToLive = reader.TimeLeft() };
         }
 
         return Enum.IsDefined(kind) && result.Version >= 0 ? result : null;

@@ -1,4 +1,4 @@
-using System.Text;
+using System.Runtime.InteropServices;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Collections.StateMachine;
 
@@ -9,25 +9,28 @@ namespace Raft.Collections;
 /// of Raft.Host.
 /// </summary>
 /// <remarks>
-/// The entries form an immutable sorted set, so a change takes O(log n) time and all replicas iterate in the same order. A
-/// snapshot shares the current set; later changes copy the affected nodes instead of modifying them.
-/// <para>A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).</para>
-/// <para>A key with a time to live exists until a timed command has deleted it (<see cref="KeyExpiry"/>).</para>
+/// A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).
+/// <para>A key whose time has passed is <i>overdue</i>. It stays in the store until a timed command deletes it
+/// (<see cref="KeyExpiry"/>). From <see cref="GroupLevel.ExactExpiry"/> on, it is absent meanwhile.</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule,
-    IContractSource, ICommandDescriber, ITimedStateMachine, IBuiltInStateMachine
+    IContractSource, ICommandDescriber, ITimedStateMachine, IBuiltInStateMachine, ILevelRule
 {
+    // A write over an overdue key reports that key twice, and a command's changes must fit into one message.
+    private const int MaxBytesWithExpiries = 48 * 1024;
+
     private readonly ChangeFeed? _feed;
-    private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
-    private KeyExpiry _expiry = new();
+
+    // The changes of the command that is being applied. They reference the stored bytes, not the log entry's buffer.
+    private readonly List<KeyChange> _changes = [];
+    private KeyStore _keys = new();
     private KeyClock _clock;
-    private Func<long>? _estimateLogTime;
-    private long _bytes;
+    private Func<ReplicaTime>? _replicaClock;
     private long _quota = KeyValueQuota.DefaultBytes;
 
-    // The lowest version that any key shows. Rewriting the entries instead would need memory that a restore has not checked.
-    private long _minVersion;
+    // The command that is being applied.
+    private (long Revision, long? Now, bool ReportsExpiries) _command;
 
     /// <summary>Initializes an empty store.</summary>
     /// <param name="feed">The feed to which every change is published. Start the server with the same feed.</param>
@@ -42,48 +45,23 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
     RequestContract? IContractSource.Contract => Contracts.DescribeBuiltIn("dictionaries");
 
-    QuotaLevel IQuotaReporter.Quota => new(UsedBytes, _quota);
+    QuotaLevel IQuotaReporter.Quota => new(_keys.Measure(ReadTime().Now).UsedBytes, _quota);
 
-    TimedCommand? ITimedStateMachine.Next => _expiry.FindNext(_clock);
+    TimedCommand? ITimedStateMachine.Next => _keys.Expiry.FindNext(_clock);
 
-    private long UsedBytes =>
-        _bytes + ((long)_entries.Count * KeyValueQuota.EntryOverhead) + ((long)_expiry.Count * KeyValueQuota.ExpiryOverhead);
-
-    void ITimedStateMachine.UseLogTimeEstimate(Func<long> estimate) => _estimateLogTime = estimate;
+    void ITimedStateMachine.UseClock(Func<ReplicaTime> clock) => _replicaClock = clock;
 
     /// <inheritdoc />
     public object? Apply(in Command command)
     {
         _clock = _clock.AdvanceTo(command.LogTime);
-        if (command.Value is not null)
-        {
-            _feed?.Applied(command.Revision, null);
-            return Malformed("a command of the key-value store is bytes, not an object").Encode();
-        }
-
-        if (KeyValueQuota.IsCommand(command.Bytes.Span))
-        {
-            _feed?.Applied(command.Revision, null);
-            return SetQuota(command.Bytes, command.Revision).Encode();
-        }
-
-        if (KeyExpiry.IsCommand(command.Bytes.Span))
-        {
-            return DeleteExpired(command.Revision).Encode();
-        }
-
-        if (KeyValueTransaction.IsTransaction(command.Bytes.Span))
-        {
-            var changes = new List<KeyChange>();
-            var outcome = Commit(command.Bytes, command.Revision, changes);
-            _feed?.AppliedTogether(command.Revision, [.. changes]);
-            return outcome.Encode();
-        }
-
-        var result = KeyValueCommandCodec.TryDecode(command.Bytes, out var change, out var error)
-            ? Apply(in change, command.Revision, checksQuota: true)
-            : Malformed(error);
-        _feed?.Applied(command.Revision, ChangeOf(result, in change, command.Revision));
+        long? now = command.Level >= GroupLevel.ExactExpiry ? _clock.Now : null;
+        _command = (command.Revision, now, command.Bytes.Length <= MaxBytesWithExpiries);
+        var result = command.Value is null
+            ? Execute(command.Bytes, command.Level)
+            : Malformed("a command of the key-value store is bytes, not an object");
+        _feed?.AppliedTogether(command.Revision, CollectionsMarshal.AsSpan(_changes));
+        _changes.Clear();
         return result.Encode();
     }
 
@@ -96,15 +74,16 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
             byte[] bytes => KeyValueQuery.Decode(bytes),
             _ => throw new FormatException($"a key-value store query must be bytes, not {query.GetType().Name}"),
         };
+        var (now, estimate) = ReadTime();
         KeyValueQueryResult result = decoded.Kind switch
         {
-            KeyValueQueryKind.Get => Find(decoded.Key) is { } found
-                ? new KeyValueQueryResult.Value(found.Version, found.Value) { TimeToLive = EstimateTimeLeft(found) }
+            KeyValueQueryKind.Get => _keys.Find(decoded.Key, now) is { } found
+                ? new KeyValueQueryResult.Value(found.Version, found.Value) { TimeToLive = TimeLeftOf(found, estimate) }
                 : new KeyValueQueryResult.Value(0, default),
-            KeyValueQueryKind.Count => new KeyValueQueryResult.Count(_entries.Count, _bytes),
-            KeyValueQueryKind.Usage => new KeyValueQueryResult.Usage(_entries.Count, UsedBytes, _quota),
-            KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _minVersion, _feed?.Last ?? 0),
-            _ => KeyValueList.Keys(_entries.ToImmutable(), decoded, _minVersion, EstimateTimeLeft),
+            KeyValueQueryKind.Count when _keys.Measure(now) is var size => new KeyValueQueryResult.Count(size.Keys, size.Bytes),
+            KeyValueQueryKind.Usage when _keys.Measure(now) is var size =>
+                new KeyValueQueryResult.Usage(size.Keys, size.UsedBytes, _quota),
+            _ => List(decoded, now, estimate),
         };
         return result.Encode();
     }
@@ -112,35 +91,18 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     /// <summary>Admits removals, expiries, renewals, transactions that set no value, and changes of the quota.</summary>
     /// <inheritdoc />
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
-        command is ReadOnlyMemory<byte> bytes
-        && (KeyValueQuota.IsCommand(bytes.Span) || KeyExpiry.IsCommand(bytes.Span)
-            || (KeyValueTransaction.IsTransaction(bytes.Span)
-                ? KeyValueTransaction.TryDecode(bytes, out var changes, out _)
-                    && changes.All(static change => change.Kind != KeyValueCommandKind.Put)
-                : KeyValueCommandCodec.TryDecode(bytes, out var single, out _) && single.Kind != KeyValueCommandKind.Put));
+        command is ReadOnlyMemory<byte> bytes && KeyCommandRules.StoresNothing(bytes);
+
+    int ILevelRule.LevelOf(object command) => command switch
+    {
+        ReadOnlyMemory<byte> bytes => KeyCommandRules.LevelOf(bytes.Span),
+        byte[] bytes => KeyCommandRules.LevelOf(bytes),
+        _ => GroupLevel.First,
+    };
 
     bool ICommandDescriber.IsBookkeeping(ReadOnlyMemory<byte> command) => KeyExpiry.IsCommand(command.Span);
 
-    string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command)
-    {
-        if (KeyExpiry.IsCommand(command.Span))
-        {
-            return "Delete expired keys";
-        }
-
-        if (KeyValueTransaction.IsTransaction(command.Span))
-        {
-            return KeyValueTransaction.TryDecode(command, out var changes, out _)
-                ? string.Join(", ", changes.Select(Text))
-                : null;
-        }
-
-        return KeyValueCommandCodec.TryDecode(command, out var single, out _) ? Text(single) : null;
-
-        static string Text(KeyValueCommand change) =>
-            $"{change.Kind} {Encoding.UTF8.GetString(change.Key.Span)}{(change.Condition == default ? null : " (conditional)")}"
-            + (change.TimeToLive > 0 ? $" for {change.TimeToLive} ms" : null);
-    }
+    string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command) => KeyCommandRules.Describe(command);
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) =>
         KeyValueQuota.IsCommand(command);
@@ -152,57 +114,26 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     /// <inheritdoc />
     public void OnEpochStarted(Epoch epoch)
     {
-        _minVersion = epoch.Revision;
+        _keys.MinVersion = epoch.Revision;
         _clock = _clock.ContinueIn(epoch);
     }
 
     /// <inheritdoc />
-    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota, _minVersion, _clock);
+    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_keys.ToImmutable(), _quota, _keys.MinVersion, _clock);
 
     /// <inheritdoc />
     public IStateMachineRestore BeginRestore() => new KeyValueRestore(restored =>
     {
-        _entries = restored.Entries;
-        _expiry = restored.Expiry;
+        _keys = new KeyStore(restored.Entries, restored.Expiry, restored.Bytes);
         _clock = restored.Clock;
-        _bytes = restored.Bytes;
         _quota = restored.Quota;
-        _minVersion = 0;
     });
 
     private static KeyValueResult Malformed(string reason) =>
         new(KeyValueResultKind.Malformed, Existed: false, Version: 0, reason);
 
-    /// <summary>
-    /// Returns the change to publish to watchers, if any. It references the stored bytes, because the command's bytes are
-    /// part of a log entry's buffer.
-    /// </summary>
-    private KeyChange? ChangeOf(KeyValueResult result, in KeyValueCommand command, long revision) => result switch
-    {
-        { Kind: KeyValueResultKind.Written } when Find(command.Key) is { } entry =>
-            new KeyChange(revision, entry.Key, entry.Value),
-        { Kind: KeyValueResultKind.Deleted, Existed: true } => new KeyChange(revision, command.Key.ToArray(), null),
-        _ => null,
-    };
-
-    private static long Size(KeyValueEntry entry) => entry.Key.Length + (long)entry.Value.Length;
-
-    /// <summary>Returns the bytes by which a command changes the usage, given its key's current entry.</summary>
-    private static long GrowthOf(in KeyValueCommand command, KeyValueEntry? current)
-    {
-        var wasExpiring = current is ExpiringEntry;
-        var isExpiring = command.TimeToLive > 0 || (command.TimeToLive == KeyValueCommand.KeepTimeToLive && wasExpiring);
-        var before = current is null ? 0 : Size(current) + OverheadOf(wasExpiring);
-        return command.Kind switch
-        {
-            KeyValueCommandKind.Put => command.Key.Length + command.Value.Length + OverheadOf(isExpiring) - before,
-            KeyValueCommandKind.Delete => -before,
-            KeyValueCommandKind.Renew when !wasExpiring => KeyValueQuota.ExpiryOverhead,
-            _ => 0,
-        };
-
-        static int OverheadOf(bool isExpiring) => KeyValueQuota.EntryOverhead + (isExpiring ? KeyValueQuota.ExpiryOverhead : 0);
-    }
+    private static long? TimeLeftOf(KeyValueEntry? entry, long now) =>
+        entry is ExpiringEntry expiring ? Math.Max(0, expiring.ExpiresAt - now) : null;
 
     private static bool IsConditionMet(in KeyValueCommand command, KeyValueEntry? current)
     {
@@ -212,14 +143,72 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     }
 
     /// <summary>
+    /// Returns the time by which a query finds a key absent, and the one by which it says how much is left. Only the log decides
+    /// the first, so that no later read finds the key again. The second also runs in an idle group.
+    /// </summary>
+    private (long? Now, long Estimate) ReadTime() => _replicaClock?.Invoke() is var (logTime, estimate, level)
+        ? (level >= GroupLevel.ExactExpiry ? _clock.AdvanceTo(logTime).Now : null, _clock.AdvanceTo(estimate).Now)
+        : (_command.Now is null ? null : _clock.Now, _clock.Now);
+
+    private KeyValueQueryResult List(KeyValueQuery query, long? now, long estimate) => query.Kind switch
+    {
+        KeyValueQueryKind.Page => _keys.List(now).Page(query, _feed?.Last ?? 0, _keys.Expiry),
+        KeyValueQueryKind.Range => _keys.List(now).Range(query, entry => TimeLeftOf(entry, estimate)),
+        _ => _keys.List(now).Keys(query, entry => TimeLeftOf(entry, estimate)),
+    };
+
+    private KeyValueResult Execute(ReadOnlyMemory<byte> bytes, int level)
+    {
+        if (KeyValueQuota.IsCommand(bytes.Span))
+        {
+            return SetQuota(bytes);
+        }
+
+        if (KeyExpiry.IsCommand(bytes.Span))
+        {
+            return DeleteExpired();
+        }
+
+        if (KeyValueTransaction.IsTransaction(bytes.Span))
+        {
+            return Commit(bytes);
+        }
+
+        // Below their level, these commands are malformed, as they are for the releases that lack them.
+        if (level >= GroupLevel.ExactExpiry && KeyIncrement.Decode(bytes) is { } increment)
+        {
+            return Increment(increment);
+        }
+
+        if (level >= GroupLevel.ExactExpiry && PrefixDeletion.Decode(bytes) is { } deletion)
+        {
+            return DeletePrefix(deletion);
+        }
+
+        return KeyValueCommandCodec.TryDecode(bytes, out var change, out var error)
+            ? Apply(in change, checksQuota: true)
+            : Malformed(error);
+    }
+
+    /// <summary>
     /// Returns the refusal of a change that grows the usage beyond the quota, or null. A store that is already above its quota
     /// accepts every change that does not grow it.
     /// </summary>
-    private KeyValueResult? RefusalOf(long growth) => growth > 0 && UsedBytes + growth > _quota
-        ? KeyValueResult.Refused(new QuotaExceeded(UsedBytes, growth, _quota))
-        : null;
+    private KeyValueResult? RefusalOf(long growth)
+    {
+        var stored = _keys.Measure(now: null).UsedBytes;
+        if (growth <= 0 || stored + growth <= _quota)
+        {
+            return null;
+        }
 
-    private KeyValueResult SetQuota(ReadOnlyMemory<byte> command, long revision)
+        // Overdue keys do not count, but they do take memory until they are deleted.
+        var used = _keys.Measure(_command.Now).UsedBytes;
+        used += Math.Max(0, stored - used - Math.Max(_quota, KeyValueQuota.DefaultBytes));
+        return used + growth > _quota ? KeyValueResult.Refused(new QuotaExceeded(used, growth, _quota)) : null;
+    }
+
+    private KeyValueResult SetQuota(ReadOnlyMemory<byte> command)
     {
         if (!KeyValueQuota.TryDecode(command, out var quota))
         {
@@ -227,10 +216,10 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         }
 
         _quota = quota;
-        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, _command.Revision);
     }
 
-    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long revision, List<KeyChange> changes)
+    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction)
     {
         if (!KeyValueTransaction.TryDecode(transaction, out var commands, out var error))
         {
@@ -243,25 +232,23 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         }
 
         // Only the net growth counts, so a transaction may remove one key to make room for another.
-        if (RefusalOf(commands.Sum(command => GrowthOf(in command, Find(command.Key)))) is { } refusal)
+        if (RefusalOf(commands.Sum(command => KeyValueQuota.GrowthOf(in command, Find(command.Key)))) is { } refusal)
         {
             return refusal;
         }
 
         foreach (var command in commands)
         {
-            if (ChangeOf(Apply(in command, revision, checksQuota: false), in command, revision) is { } change)
-            {
-                changes.Add(change);
-            }
+            Apply(in command, checksQuota: false);
         }
 
-        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, _command.Revision);
     }
 
-    private KeyValueResult Apply(in KeyValueCommand command, long revision, bool checksQuota)
+    private KeyValueResult Apply(in KeyValueCommand command, bool checksQuota)
     {
-        var current = Find(command.Key);
+        var stored = _keys.Find(command.Key, now: null);
+        var current = _command.Now is { } now && stored is not null && stored.IsOverdue(now) ? null : stored;
         var existed = current is not null;
         if (!IsConditionMet(in command, current))
         {
@@ -273,40 +260,97 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
             return new KeyValueResult(KeyValueResultKind.Committed, existed, current?.Version ?? 0);
         }
 
-        if (checksQuota && RefusalOf(GrowthOf(in command, current)) is { } refusal)
+        if (checksQuota && RefusalOf(KeyValueQuota.GrowthOf(in command, current)) is { } refusal)
         {
             return refusal;
         }
 
-        if (current is not null)
-        {
-            Remove(current);
-        }
-
         if (command.Kind == KeyValueCommandKind.Delete)
         {
-            return new KeyValueResult(KeyValueResultKind.Deleted, existed, revision);
+            if (stored is not null)
+            {
+                Delete(stored, isExpired: !existed);
+            }
+
+            return new KeyValueResult(KeyValueResultKind.Deleted, existed, _command.Revision);
+        }
+
+        if (stored is not null && !existed && _command.ReportsExpiries)
+        {
+            Delete(stored, isExpired: true);
+        }
+        else if (stored is not null)
+        {
+            _keys.Remove(stored);
         }
 
         var expiresAt = FindExpiry(command.TimeToLive, current);
         if (command.Kind == KeyValueCommandKind.Renew)
         {
-            Add(current!.Key, current.Value, current.Version, expiresAt);
+            _keys.Add(KeyValueEntry.Create(current!.Key, current.Value, current.Version, expiresAt));
             return new KeyValueResult(KeyValueResultKind.Committed, existed, current.Version);
         }
 
         // Copy the bytes, because the decoded slices would keep the log entry's whole buffer in memory.
-        Add(current?.Key ?? command.Key.ToArray(), command.Value.ToArray(), revision, expiresAt);
-        return new KeyValueResult(KeyValueResultKind.Written, existed, revision);
+        var key = stored?.Key ?? command.Key.ToArray();
+        var written = KeyValueEntry.Create(key, command.Value.ToArray(), _command.Revision, expiresAt);
+        _keys.Add(written);
+        _changes.Add(new KeyChange(_command.Revision, written.Key, written.Value));
+        if (written is ExpiringEntry expiring && stored is null)
+        {
+            _keys.Expiry.OnWritten(expiring, _clock.Now);
+        }
+
+        return new KeyValueResult(KeyValueResultKind.Written, existed, _command.Revision);
     }
 
-    private KeyValueResult DeleteExpired(long revision)
+    private KeyValueResult Increment(KeyIncrement increment)
     {
-        var batch = _expiry.SelectBatch(_clock);
-        batch.ForEach(Remove);
-        var changes = batch.Select(entry => new KeyChange(revision, entry.Key, null) { IsExpired = true });
-        _feed?.AppliedTogether(revision, [.. changes]);
-        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
+        var current = Find(increment.Key);
+        var timeLeft = TimeLeftOf(current, _clock.Now);
+        var unchanged = new KeyValueResult(KeyValueResultKind.NotANumber, current is not null, current?.Version ?? 0);
+        if ((current is null ? 0 : KeyIncrement.Parse(current.Value.Span)) is not { } number)
+        {
+            return unchanged;
+        }
+
+        // A permanent key gets the time too, so that a counter which an operator has set cannot block its user for good.
+        var timeToLive = timeLeft is null ? increment.TimeToLive : KeyValueCommand.KeepTimeToLive;
+        if (increment.AddTo(number) is not { } sum)
+        {
+            var isRenewed = current is not null && timeToLive > 0
+                && Apply(KeyValueCommand.Renew(increment.Key, timeToLive), checksQuota: true).Refusal is null;
+            timeLeft = isRenewed ? timeToLive : timeLeft;
+            return unchanged with { Kind = KeyValueResultKind.OutOfRange, Number = number, TimeToLive = timeLeft };
+        }
+
+        var put = KeyValueCommand.Put(increment.Key, KeyIncrement.Format(sum)) with { TimeToLive = timeToLive };
+        var result = Apply(in put, checksQuota: true);
+        timeLeft = timeToLive > 0 ? timeToLive : timeLeft;
+        return result.Refusal is null
+            ? result with { Kind = KeyValueResultKind.Incremented, Number = sum, TimeToLive = timeLeft }
+            : result;
+    }
+
+    private KeyValueResult DeletePrefix(PrefixDeletion deletion)
+    {
+        var (matches, hasMore) = _keys.List(_command.Now).FindToDelete(deletion.Prefix);
+        var deleted = hasMore && !deletion.AllowsPart ? [] : matches;
+        deleted.ForEach(entry => Delete(entry, isExpired: false));
+        var kind = hasMore ? KeyValueResultKind.PrefixHasMore : KeyValueResultKind.PrefixDeleted;
+        return new KeyValueResult(kind, Existed: matches.Count > 0, _command.Revision) { Number = deleted.Count };
+    }
+
+    private KeyValueResult DeleteExpired()
+    {
+        _keys.Expiry.SelectBatch(_clock).ForEach(entry => Delete(entry, isExpired: true));
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, _command.Revision);
+    }
+
+    private void Delete(KeyValueEntry entry, bool isExpired)
+    {
+        _keys.Remove(entry);
+        _changes.Add(new KeyChange(_command.Revision, entry.Key, null) { IsExpired = isExpired });
     }
 
     private long? FindExpiry(long timeToLive, KeyValueEntry? current) => timeToLive switch
@@ -316,32 +360,5 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         _ => _clock.Now + timeToLive,
     };
 
-    // An idle group applies no command, so its clock stands still between the entries.
-    private long? EstimateTimeLeft(KeyValueEntry entry) => entry is ExpiringEntry expiring
-        ? Math.Max(0, expiring.ExpiresAt - _clock.AdvanceTo(_estimateLogTime?.Invoke() ?? 0).Now)
-        : null;
-
-    private void Add(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long version, long? expiresAt)
-    {
-        var entry = expiresAt is { } at ? new ExpiringEntry(key, value, version, at) : new KeyValueEntry(key, value, version);
-        _entries.Add(entry);
-        _bytes += Size(entry);
-        if (entry is ExpiringEntry expiring)
-        {
-            _expiry.Add(expiring);
-        }
-    }
-
-    private void Remove(KeyValueEntry entry)
-    {
-        _entries.Remove(entry);
-        _bytes -= Size(entry);
-        if (entry is ExpiringEntry expiring)
-        {
-            _expiry.Remove(expiring);
-        }
-    }
-
-    private KeyValueEntry? Find(ReadOnlyMemory<byte> key) =>
-        _entries.TryGetValue(KeyValueEntry.Probe(key), out var found) && found.Version > 0 ? found.AtLeast(_minVersion) : null;
+    private KeyValueEntry? Find(ReadOnlyMemory<byte> key) => _keys.Find(key, _command.Now);
 }

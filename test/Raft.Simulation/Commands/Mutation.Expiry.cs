@@ -11,15 +11,15 @@ internal sealed partial record Mutation
         ForExpiry("a key expires before its time", "KeyExpiry.cs",
             "new(Now + logTime - LogTime, logTime)", "new(Now + ((logTime - LogTime) * 11 / 10), logTime)"),
         ForExpiry("the old expiry overtakes a renewal", KeyStore,
-            "_expiry.Remove(expiring);",
-            "_expiry.Remove(expiring.ExpiresAt < _clock.Now ? expiring : expiring with { ExpiresAt = 0 });"),
+            "_keys.Remove(stored);",
+            "_keys.Remove(stored); if (current is ExpiringEntry old) _keys.Expiry.Add(old);"),
         ForExpiry("a renewal keeps the old time", KeyStore,
-            "current.Version, expiresAt);", "current.Version, (current as ExpiringEntry)?.ExpiresAt);"),
+            "current.Version, expiresAt));", "current.Version, (current as ExpiringEntry)?.ExpiresAt));"),
         ForExpiry("the time since a backup counts", "KeyExpiry.cs", "epoch.BackupLogTime ?? epoch.LogTime", "epoch.LogTime"),
-        ForExpiry("a snapshot's keys never expire", KeyStore, "_expiry = restored.Expiry;", "_expiry = new KeyExpiry();"),
+        ForExpiry("a snapshot's keys never expire", KeyStore, "restored.Expiry,", "new KeyExpiry(),"),
         ForExpiry("a watch misses the deletion", KeyStore,
-            "var changes = batch.Select(", "var changes = batch.Take(0).Select("),
-        ForExpiry("a watch lacks the reason", KeyStore, "{ IsExpired = true }", "{ IsExpired = false }"),
+            "ForEach(entry => Delete(entry, isExpired: true))", "ForEach(_keys.Remove)"),
+        ForExpiry("a watch lacks the reason", KeyStore, "{ IsExpired = isExpired }", "{ IsExpired = false }"),
     ];
 
     private static Mutation ForExpiry(string name, string file, string original, string replacement) =>

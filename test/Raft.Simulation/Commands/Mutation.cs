@@ -512,7 +512,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "_machine.OnDiskReserveRuleFound(found);", "_ = found.Rule;"),
         ForKeys("transactions ignore the quota", "if (RefusalOf(commands.Sum(",
             "if (commands.Length < 0 && RefusalOf(commands.Sum("),
-        ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
+        ForKeys("quota omitted from snapshots", "(), _quota, _keys", "(), KeyValueQuota.DefaultBytes, _keys"),
         .. Queries,
         .. Releases,
         .. Planted,

@@ -77,7 +77,7 @@ public sealed class LevelTests
             Assert.Equal(1, (await cluster.Library.SendNewCommandAsync(service)).Result);
             Assert.Equal(CheckOutcome.Consistent, (await RoutineActions.VerifyAsync(service.Group)).Outcome);
             var progress = await ProgressAsync(service);
-            Assert.Equal("level 2; a rollback to the previous release of RaftAkka is not possible", progress.Summary);
+            Assert.Equal("level 3; a rollback to the previous release of RaftAkka is not possible", progress.Summary);
         });
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class LevelTests
             var health = await service.Deployment.SurveyAsync(N1);
             var member = health.Members.Single(static member => member.Server.Id == N3);
             Assert.Equal(MemberState.Incompatible, member.State);
-            Assert.Contains("supports level 1, not 2", member.Status!.NotServing, StringComparison.Ordinal);
+            Assert.Contains("supports level 1, not 3", member.Status!.NotServing, StringComparison.Ordinal);
             Assert.StartsWith("n3 is incompatible. n3 runs RaftAkka simulated", health.Problem, StringComparison.Ordinal);
 
             await InstallAsync(service, Newest, N3);
@@ -183,7 +183,7 @@ public sealed class LevelTests
             await new BackupClient([new(cluster.World.System, service.Name, () => other.Admin)]).WriteAsync(backup);
 
             var refused = await Assert.ThrowsAsync<BackupException>(TryRestoreAsync);
-            Assert.Contains("from a group at level 2, but 'ledger' is at level 1", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("from a group at level 3, but 'ledger' is at level 1", refused.Message, StringComparison.Ordinal);
             await cluster.Library.FinishAsync(service);
             await TryRestoreAsync();
 
