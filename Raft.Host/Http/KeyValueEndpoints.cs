@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http.Features;
 using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 

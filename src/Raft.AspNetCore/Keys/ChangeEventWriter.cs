@@ -3,7 +3,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 
-namespace Raft.Host.Http;
+namespace Raft.AspNetCore.Keys;
 
 /// <summary>
 /// Writes a change as a server-sent event, one chunk at a time. A change can be megabytes in size, and a slow client must not

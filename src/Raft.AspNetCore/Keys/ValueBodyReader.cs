@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 
-namespace Raft.Host.Http;
+namespace Raft.AspNetCore.Keys;
 
 /// <summary>Reads a value from a request body, enforcing the maximum value size.</summary>
 internal static class ValueBodyReader

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Primitives;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 
-namespace Raft.Host.Http;
+namespace Raft.AspNetCore.Keys;
 
 /// <summary>
 /// Parses the condition of a compare-and-set from If-Match, If-None-Match or the <c>expect</c> query parameter.

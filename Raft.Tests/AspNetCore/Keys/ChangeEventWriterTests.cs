@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text;
-using Raft.Host.Http;
+using Raft.AspNetCore.Keys;
 
-namespace Raft.Tests.Host.Http;
+namespace Raft.Tests.AspNetCore.Keys;
 
 /// <summary>Tests that a change is written as one complete server-sent event, in chunks of bounded size.</summary>
 public sealed class ChangeEventWriterTests

@@ -1,6 +1,6 @@
 using Raft.Actors.Common.Logging;
 
-namespace Raft.Host.Http;
+namespace Raft.AspNetCore.Requests;
 
 /// <summary>Rate-limits warnings that untrusted clients can trigger, to one per 30 seconds.</summary>
 internal sealed partial class RateLimitedHttpLog(ILogger logger)

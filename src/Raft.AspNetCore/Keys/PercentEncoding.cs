@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using Raft.AspNetCore.Requests;
 
-namespace Raft.Host.Http;
+namespace Raft.AspNetCore.Keys;
 
 /// <summary>
 /// Percent-encodes and decodes arbitrary bytes in URLs. ASP.NET Core decodes a path to a string, which cannot hold arbitrary

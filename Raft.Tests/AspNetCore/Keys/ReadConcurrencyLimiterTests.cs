@@ -1,7 +1,7 @@
+using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
-using Raft.Host.Http;
 
-namespace Raft.Tests.Host.Http;
+namespace Raft.Tests.AspNetCore.Keys;
 
 /// <summary>Tests the limit on concurrent reads sent to the node.</summary>
 public sealed class ReadConcurrencyLimiterTests

@@ -1,6 +1,6 @@
 using Raft.AspNetCore.Requests;
 
-namespace Raft.Host.Http;
+namespace Raft.AspNetCore.Keys;
 
 /// <summary>
 /// Limits the number of concurrent reads sent to the node. A result can be charged to the memory budget only after it has
