@@ -54,6 +54,8 @@
     href: operations/backup.md
   - name: Tables, timers and messages
     href: operations/data.md
+  - name: Keys and dictionaries
+    href: operations/keys.md
   - name: Troubleshooting
     href: operations/troubleshooting.md
 - name: Reference
@@ -64,6 +66,8 @@
     href: reference/messages.md
   - name: Host
     href: reference/host.md
+  - name: Keys over HTTP
+    href: reference/keys.md
   - name: Performance
     href: reference/performance.md
   - name: Glossary

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Raft.Actors.Startup;
 using Raft.AspNetCore;
 using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 using Raft.Host.Security;
@@ -61,6 +62,7 @@ internal static class HttpApi
             MapKeys(application, store, settings, store == stores[0] ? [prefix, string.Empty] : [prefix]);
         }
 
+        OpenApiEndpoint.Map(application);
         new SupportEndpoints(servers[0].System).Map(application);
     }
 
@@ -109,16 +111,15 @@ internal static class HttpApi
     {
         var gateway = new RaftGateway(store.System, store.Settings.Group, store.Actor, settings);
         var quota = new SessionQuota(settings.Limits.MaxSessionsPerClient, store.Settings.Sessions.Timeout, TimeProvider.System);
-        var keys = new KeyValueEndpoints(gateway, settings, quota);
-        var sessions = new SessionEndpoints(gateway, settings, quota);
         var watch = new WatchEndpoint(
             store.Changes!, gateway, settings, LogOf(application.Services), application.Lifetime.ApplicationStopping);
+        var keys = new SessionKeyGroup(gateway, settings, quota) { Watch = watch };
+        var sessions = new SessionEndpoints(gateway, settings, quota);
         foreach (var prefix in prefixes)
         {
             var routes = application.MapGroup(prefix).WithRequiredRole(Role.Read, Role.Write);
-            keys.Map(routes);
+            KeyRoutes.Map(routes, _ => keys);
             sessions.Map(routes);
-            watch.Map(routes);
         }
     }
 
@@ -171,7 +172,7 @@ internal static class HttpApi
         context.Features.Set(new RequestTargetFeature(raw, target));
         if (target.Key is not null)
         {
-            context.Request.Path = target.Group + KeyValueEndpoints.KeyRoute;
+            context.Request.Path = target.Group + KeyRoutes.Path;
         }
 
         return next(context);
@@ -216,6 +217,6 @@ internal static class HttpApi
         context.Response.StatusCode == StatusCodes.Status405MethodNotAllowed
             ? $"{context.Request.Method} is not allowed here; allowed: {context.Response.Headers.Allow}"
             : "there is nothing here; open / in a browser, or try /metrics, /kv/{key}, /kv, /watch, /sessions, /locks/{name}, "
-                + "/members, /status, /health/live or /health/ready, or these below /groups/{group}",
+                + "/members, /status, /health/live or /health/ready, or these below /groups/{group}; see /openapi.json",
         RaftOutcome.NotDone);
 }

@@ -15,6 +15,10 @@ internal sealed record HttpApiSettings : EndpointSettings
 
     public override string[] ShownSections => ["host", .. base.ShownSections];
 
+    public override (int Count, string? Setting) MaxWatchers => (Limits.MaxWatchers, "host.http.max-watchers");
+
+    public override bool MapsKeys => true;
+
     /// <summary>The address and port to listen on.</summary>
     public required HttpEndpoint Endpoint { get; init; }
 
@@ -29,11 +33,6 @@ internal sealed record HttpApiSettings : EndpointSettings
 
     /// <summary>The resource limits for clients.</summary>
     public HttpLimits Limits { get; init; } = HttpLimits.Default;
-
-    /// <summary>
-    /// The idle time after which a watcher receives a keep-alive comment and the server checks that it still has a leader.
-    /// </summary>
-    public TimeSpan WatchKeepAlive { get; init; } = TimeSpan.FromSeconds(10);
 
     public static HttpApiSettings Create(NodeConfiguration configuration) => new()
     {

@@ -103,7 +103,7 @@ public sealed class DictionaryQuotaTests
 
         Assert.Equal(HealthStatus.Healthy, (await HealthAsync()).Status);
         Assert.Contains("\"quotaBytes\": 1048576", (await QuotaAsync("--dictionary", "d")).Output, StringComparison.Ordinal);
-        Assert.Contains("--dictionary NAME", (await QuotaAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("\"quotaBytes\": 1048576", (await QuotaAsync()).Output, StringComparison.Ordinal);
         Assert.Contains("no dictionary 'e'", (await QuotaAsync("--dictionary", "e")).Error, StringComparison.Ordinal);
         await application.StopAsync();
 

@@ -56,6 +56,41 @@ public sealed class InitTests : IDisposable
         Assert.Equal(200, (await app.GetAsync("/raft/health/ready")).Status);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Shared_settings_do_not_block_a_first_rollout_and_load_once_the_group_serves(int servers)
+    {
+        var addresses = HostGroup.FreePorts(servers).Select(static (port, number) => $"n{number}@127.0.0.1:{port}").ToArray();
+        var apps = new List<WebApplication>();
+        try
+        {
+            // Like a rolling deploy, this starts a process only once the previous one is ready.
+            for (var number = 0; number < servers; number++)
+            {
+                var builder = TestApplication.CreateBuilder(
+                    "Production", "AutoInit=false", "ReadyBeforeBootstrap=true", $"ServerId=n{number}",
+                    $"Servers={string.Join(',', addresses)}", $"Storage:Directory={_directory.Path}");
+                builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
+                apps.Add(builder.Build());
+                apps[^1].MapRaft();
+                using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(45));
+                await apps[^1].StartAsync(timeout.Token);
+                await Poll.UntilAsync(async () => (await apps[^1].GetAsync("/raft/health/ready")).Status == 200);
+            }
+
+            Assert.True(await WaitsAsync(RuntimeOf(apps[0]), "collections"));
+            await RuntimeOf(apps[0]).InitializeAsync(Forced);
+            await RuntimeOf(apps[0]).GetDictionary<string, string>("settings").SetAsync("Shop:Discount", "20");
+
+            await Poll.UntilAsync(() => apps.TrueForAll(static app => app.Configuration["Shop:Discount"] == "20"));
+        }
+        finally
+        {
+            await Task.WhenAll(apps.Select(static app => app.DisposeAsync().AsTask()));
+        }
+    }
+
     [Fact]
     public async Task Added_group_needs_no_init_only_beside_a_group_that_serves_from_the_same_directory()
     {

@@ -5,10 +5,10 @@ using Raft.Actors.Startup;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 using Raft.Backups.Stores;
-using Raft.Collections;
 using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Locks;
@@ -30,6 +30,7 @@ internal sealed class ApplicationGroups
     private readonly PolicyAuthorizer _access;
     private readonly Lazy<ImmutableArray<Group>> _groups;
     private readonly Lazy<BackupEndpoints> _backups;
+    private readonly Lazy<KeyGroup[]> _keyGroups;
     private readonly CancellationToken _started;
 
     public ApplicationGroups(IServiceProvider services, PolicyAuthorizer access)
@@ -58,6 +59,8 @@ internal sealed class ApplicationGroups
         _backups = new(() => new BackupEndpoints(
             CreateBackupClient(RuntimeOf(services)), RuntimeOf(services)?.Archive, _settings));
 
+        _keyGroups = new(CreateKeyGroups);
+
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
         _started = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted;
         if (DesignTimeTool.Current is null)
@@ -73,6 +76,9 @@ internal sealed class ApplicationGroups
     public IReadOnlyList<StartedServer> Servers => [.. All.Select(static group => group.Server)];
 
     public string[] ShownSections => _settings.ShownSections;
+
+    /// <inheritdoc cref="EndpointSettings.MapsKeys" />
+    public bool HostMapsKeys => _settings.MapsKeys;
 
     public static RaftRuntime? RuntimeOf(IServiceProvider services) => services.GetService<RaftRuntime>()
         ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
@@ -136,15 +142,10 @@ internal sealed class ApplicationGroups
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
 
-    /// <summary>Returns the quota endpoints of a group of raw keys, or else of the dictionary that the request names.</summary>
-    public QuotaEndpoints QuotaOf(HttpContext context)
-    {
-        var runtime = RuntimeOf(_services);
-        var group = GroupOf(context);
-        var hasRawKeys = group.Server.StateMachineType() == typeof(KeyValueStateMachine)
-            && runtime?.Builder.Groups.Any(declared => runtime.Builder.DictionariesOf(declared.Name).Any()) != true;
-        return hasRawKeys ? QuotaEndpoints.OfGroup(group.Gateway, _settings) : QuotaEndpoints.OfDictionary(context, runtime);
-    }
+    /// <summary>Returns the groups that hold keys, or the one of them that the request's path names.</summary>
+    public KeyGroupSelection KeysOf(HttpContext context) => _started.IsCancellationRequested
+        ? new(_keyGroups.Value, context.Request.RouteValues[Parameter] as string)
+        : throw Starting();
 
     /// <summary>
     /// Returns the lock endpoints of the requested group, or of the only lock group. Lock commands must never reach another
@@ -179,6 +180,29 @@ internal sealed class ApplicationGroups
             $"raft-history-{Guid.NewGuid():N}");
         var endpoints = new GroupEndpoints(system, gateway, history, _settings, process);
         return new(server, gateway, endpoints, new LockEndpoints(gateway, _settings));
+    }
+
+    /// <summary>Creates a store for each group of keys. Their commands must never reach another state machine.</summary>
+    private KeyGroup[] CreateKeyGroups()
+    {
+        if (_settings.MapsKeys)
+        {
+            return [.. All.Where(static group => group.Server.Changes is not null)
+                .Select(group => new GatewayKeyGroup(group.Gateway, _settings))];
+        }
+
+        var runtime = RuntimeOf(_services);
+        var log = new RateLimitedHttpLog(_services.GetRequiredService<ILoggerFactory>().CreateLogger<WatchEndpoint>());
+        var stopping = _services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        return
+        [
+            .. from name in runtime?.Builder.Dictionaries.Select(static dictionary => dictionary.Group).Distinct() ?? []
+               let local = All.FirstOrDefault(served => served.Gateway.Group == name)
+               select new DictionaryGroup(runtime!, name, _settings)
+               {
+                   Watch = local?.Server.Changes is { } feed ? new(feed, local.Gateway, _settings, log, stopping) : null,
+               },
+        ];
     }
 
     /// <summary>Responds to a probe of a process that is only a client. Returns false for any other request.</summary>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Raft.AspNetCore;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
+using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
 
@@ -20,7 +21,7 @@ public static class RaftEndpointExtensions
         new AuthorizationPolicyBuilder().RequireAssertion(static _ => true).Build();
 
     /// <summary>
-    /// Maps the dashboard and the status, health, membership, backup, snapshot, quota and lock endpoints of every group that
+    /// Maps the dashboard and the status, health, membership, backup, snapshot, data and lock endpoints of every group that
     /// has a server in this host. A process that is only a client gets <c>health/live</c> and <c>health/ready</c>.
     /// </summary>
     /// <param name="routes">The application, or one of its route groups.</param>
@@ -64,7 +65,7 @@ public static class RaftEndpointExtensions
         {
             GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
-            QuotaEndpoints.Map(groupRoutes, groups.QuotaOf);
+            MapKeys(groupRoutes, groups);
             TableEndpoints.Map(groupRoutes, groups.DataOf);
             EntityEndpoints.Map(groupRoutes, groups.DataOf);
             EffectEndpoints.Map(groupRoutes, groups.DataOf);
@@ -134,6 +135,19 @@ public static class RaftEndpointExtensions
         var errors = new RaftErrorMap { CoversEndpoints = true };
         configure(errors);
         return UseProblemDetails(app, errors);
+    }
+
+    private static void MapKeys(RouteGroupBuilder routes, ApplicationGroups groups)
+    {
+        QuotaEndpoints.Map(routes, context => groups.KeysOf(context).Select(context));
+
+        // An application's dictionaries hold its data protection keys, so they need the same role as its tables.
+        var guarded = routes.WithRequiredRole(groups.HostMapsKeys ? Role.Read : Role.Operate, Role.Operate);
+        guarded.MapGet("/dictionaries", context => groups.KeysOf(context).ListAsync(context));
+        if (!groups.HostMapsKeys)
+        {
+            KeyRoutes.MapForOperators(guarded, context => groups.KeysOf(context).Select(context));
+        }
     }
 
     private static IApplicationBuilder UseProblemDetails(IApplicationBuilder app, RaftErrorMap errors)

@@ -80,6 +80,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
 
         static IEnumerable<string> LinesOf(JsonObject response) => response["commands"]!.AsArray().OfType<JsonNode>()
             .Select(static command => $"{TimeOf(command["time"])} {command["index"]} {OneLine.Of($"{command["text"]}")}")
+            .Select(static line => TerminalText.Escape(line))
             .DefaultIfEmpty("no command in that span matches; try it without --match, with --all, or with a larger --within")
             .Concat((bool)response["isAtLimit"]! ? ["more may follow; narrow --within, add --match, or raise --limit"] : []);
     }

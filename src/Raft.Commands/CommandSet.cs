@@ -31,6 +31,11 @@ internal sealed class CommandSet
         _options = new ServerOptions(environment);
         _root = new RootCommand(description);
         _options.AddTo(_root);
+
+        // A key or a prefix may begin with a slash.
+        var help = _root.Options.OfType<HelpOption>().Single();
+        help.Aliases.Remove("/h");
+        help.Aliases.Remove("/?");
         CliCommand[] forRunningServers =
         [
             StatusCommand.Create(_options),
@@ -44,7 +49,7 @@ internal sealed class CommandSet
             new EntityCommands(_options).Create(),
             EffectCommands.Timer(_options),
             EffectCommands.Outbox(_options),
-            Parent("kv", "Read and write the keys of Raft.Host", KeyCommands.Create(_options)),
+            new KeyCommands(_options).Create(),
             LockCommand.Create(_options),
             Parent("debug", "Collect diagnostics", SupportCommands.Create(_options)),
         ];

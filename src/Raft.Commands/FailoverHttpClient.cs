@@ -18,6 +18,8 @@ internal sealed class FailoverHttpClient(
     /// <summary>The request that shows whether a server responds. It needs no role, and any status will do.</summary>
     public const string ProbePath = "health/live";
 
+    private const string GroupsPath = "/groups";
+
     private readonly HttpClient _client = ServerClient.Create(timeout ?? Timeout.InfiniteTimeSpan, environment);
     private volatile Uri? _lastResponder;
 
@@ -69,7 +71,8 @@ internal sealed class FailoverHttpClient(
         return body is not null && (response.IsSuccessStatusCode || body["error"] is not null)
             ? body
             : throw new HttpRequestException(
-                $"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
+                $"{response.RequestMessage?.RequestUri?.GetLeftPart(UriPartial.Path)} returned "
+                + $"{(int)response.StatusCode}, but not as the Raft endpoints do, so check --url: {text}");
     }
 
     /// <exception cref="HttpRequestException">The request failed.</exception>
@@ -151,6 +154,14 @@ internal sealed class FailoverHttpClient(
             _lastResponder = url;
             return response;
         }
+        catch (UnknownEndpointException unknown) when (path is not (ProbePath or GroupsPath))
+        {
+            throw !await HasRaftEndpointsAsync(url, cancellationToken) ? unknown : new HttpRequestException(
+                $"{unknown.Problem}. The URL is right, but that process does not serve this request: it runs an earlier release, "
+                + "or the command is only for Raft.Host",
+                unknown,
+                unknown.StatusCode);
+        }
         catch (HttpRequestException failure) when (failure.StatusCode is null)
         {
             var isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError
@@ -172,6 +183,20 @@ internal sealed class FailoverHttpClient(
             true => new($"{url} did not respond{reason}. {Hedging.Remedy}", cause),
             false => new($"{url} did not respond{reason}. The request may have taken effect", cause.InnerException),
         };
+    }
+
+    private async Task<bool> HasRaftEndpointsAsync(Uri url, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var response = await SendToAsync(url, HttpMethod.Get, GroupsPath, body: null, cancellationToken);
+            var body = await ReadJsonAsync(response, cancellationToken);
+            return body["groups"] is not null || body["outcome"] is not null;
+        }
+        catch (Exception failure) when (failure is HttpRequestException or JsonException)
+        {
+            return false;
+        }
     }
 
     private static bool IsRedundant(string error)

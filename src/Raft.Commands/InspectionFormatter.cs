@@ -68,7 +68,7 @@ internal static class InspectionFormatter
         {
             var bytes = entry.DataBytes + entry.ExtensionBytes;
             var time = Time(entry) ?? "-";
-            var command = OneLine.Of(entry.Command ?? "-");
+            var command = TerminalText.Escape(OneLine.Of(entry.Command ?? "-"));
             Line(
                 output,
                 $"{entry.Index,10} {entry.Term,10} {Kind(entry.Kind),-13} {bytes,8} {entry.SequenceNr,8}  {time,-33}{command}");

@@ -1,6 +1,4 @@
-using System.Text;
 using System.Text.Json;
-using Raft.Actors.Common;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
 
@@ -20,22 +18,8 @@ internal static class RowFile
     private static readonly JsonSerializerOptions Options = new(DataFormat.Options) { AllowDuplicateProperties = false };
 
     /// <exception cref="IOException">The file cannot be read, or a line is malformed.</exception>
-    public static IEnumerable<SourcedRow> Read(string file)
-    {
-        using var reader = TextFile.Open(file);
-        var size = reader.BaseStream.CanSeek ? reader.BaseStream.Length : 0;
-        var bytes = 0L;
-        for (var number = 1L; ReadLine(reader, file, number) is { } line; number++)
-        {
-            bytes = size > 0 ? reader.BaseStream.Position : bytes + line.Length + 1;
-            if (!string.IsNullOrWhiteSpace(line))
-            {
-                var source = $"{file}, line {number}";
-                var progress = new ProgressReport(bytes, size == 0 ? 0 : Math.Min(1, (double)bytes / size));
-                yield return new SourcedRow(Parse(line, source), source, progress);
-            }
-        }
-    }
+    public static IEnumerable<SourcedRow> Read(string file) =>
+        JsonLines.Read(file).Select(static line => new SourcedRow(Parse(line.Text, line.Source), line.Source, line.Progress));
 
     /// <summary>Reads only the rows that a second file lists, each on the condition that it still has the value there.</summary>
     /// <param name="file">The values to write.</param>
@@ -93,20 +77,6 @@ internal static class RowFile
     }
 
     private static (string?, string?, string?) IdentityOf(RowLine row) => (row.Group, row.Table, row.Key);
-
-    private static string? ReadLine(StreamReader reader, string file, long number)
-    {
-        try
-        {
-            return reader.ReadLine();
-        }
-        catch (DecoderFallbackException invalid)
-        {
-            // The reader decodes ahead of the line that it returns.
-            throw new IOException(
-                $"{file} is not UTF-8, in line {number} or shortly after it; {TextFile.EncodingRemedy}", invalid);
-        }
-    }
 
     private static RowLine Parse(string line, string source)
     {

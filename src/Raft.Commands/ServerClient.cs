@@ -185,16 +185,27 @@ internal static class ServerClient
                 {
                     HttpStatusCode.RequestEntityTooLarge =>
                         "a proxy limits the size of requests, so raise its limit, or contact a server directly",
+                    HttpStatusCode.RequestUriTooLong or HttpStatusCode.RequestHeaderFieldsTooLarge =>
+                        "the key or cursor is too long for the web server, so raise its limit, or use a shorter prefix",
                     HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout =>
                         "a proxy got no response from the server, so check that server and the proxy's timeout",
-                    _ => "an application's URL must include the MapRaft prefix, such as /raft",
+                    _ => null,
                 };
-                throw new HttpRequestException(
-                    $"{request.RequestUri} returned {(int)response.StatusCode} with "
-                    + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints; {remedy}",
-                    inner: null,
-                    response.StatusCode);
+
+                // The query may hold a key.
+                var problem = $"{request.RequestUri!.GetLeftPart(UriPartial.Path)} returned {(int)response.StatusCode} with "
+                    + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints";
+                throw remedy is null
+                    ? new UnknownEndpointException(problem, response.StatusCode)
+                    : new HttpRequestException($"{problem}; {remedy}", inner: null, response.StatusCode);
             }
         }
     }
+}
+
+/// <summary>The application around the Raft endpoints has responded, because no Raft endpoint has the request's path.</summary>
+internal sealed class UnknownEndpointException(string problem, HttpStatusCode status)
+    : HttpRequestException($"{problem}; an application's URL must include the MapRaft prefix, such as /raft", inner: null, status)
+{
+    public string Problem => problem;
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Raft.Actors.Protocol.Primitives;
@@ -59,16 +58,7 @@ internal sealed class TableCommands(ServerOptions options)
         }
 
         var line = new { Group = group, row.Table, row.Key, row.Version, row.Value };
-        return PrintJsonAsync(parsed.Output(), JsonSerializer.Serialize(line, DataFormat.Options));
-    }
-
-    // A console's code page turns the characters that it lacks into '?', which an import would store. Escapes survive it.
-    private static Task PrintJsonAsync(TextWriter output, string json)
-    {
-        var isSafe = output.Encoding.WebName is "utf-8" or "utf-16" || Ascii.IsValid(json.AsSpan());
-        return output.WriteLineAsync(isSafe ? json : string.Concat(json.Select(Escape)));
-
-        static string Escape(char character) => char.IsAscii(character) ? char.ToString(character) : $"\\u{(int)character:X4}";
+        return parsed.Output().WriteJsonLineAsync(JsonSerializer.Serialize(line, DataFormat.Options));
     }
 
     private static IEnumerable<JsonNode> ItemsOf(JsonNode parent, string name) =>
@@ -104,7 +94,7 @@ internal sealed class TableCommands(ServerOptions options)
         {
             foreach (var item in ItemsOf(page, items))
             {
-                await PrintJsonAsync(parsed.Output(), item.ToJsonString(DataFormat.Options));
+                await parsed.Output().WriteJsonLineAsync(item.ToJsonString(DataFormat.Options));
             }
 
             if (page["reach"].Deserialize<LogReach>(DataFormat.Options) is { } reach)

@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Backups.Stores;
 using Raft.Collections;
-using Raft.Collections.Client;
+using Raft.Hosting.Dictionaries;
 using Raft.Locks;
 using Raft.Settings;
 
@@ -23,7 +23,7 @@ namespace Raft.Hosting;
 public sealed class RaftBuilder
 {
     private readonly OrderedDictionary<string, GroupDefinition> _groups = new(StringComparer.OrdinalIgnoreCase);
-    private readonly Dictionary<string, string> _dictionaryGroups = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DictionaryDefinition> _dictionaries = new(StringComparer.Ordinal);
 
     internal RaftBuilder(IServiceCollection? services) => Services = services;
 
@@ -31,6 +31,8 @@ public sealed class RaftBuilder
     internal IServiceCollection? Services { get; }
 
     internal IReadOnlyList<GroupDefinition> Groups => _groups.Values;
+
+    internal IReadOnlyCollection<DictionaryDefinition> Dictionaries => _dictionaries.Values;
 
     internal List<Type> Types { get; } = [];
 
@@ -249,8 +251,8 @@ public sealed class RaftBuilder
         where TKey : notnull
         where TValue : notnull
     {
-        _ = new DictionaryFormat<TKey, TValue>(name);
-        if (_dictionaryGroups.TryGetValue(name, out var other) && other != group)
+        var dictionary = DictionaryDefinition.Create<TKey, TValue>(name, group);
+        if (GroupOfDictionary(name) is { } other && other != group)
         {
             throw new ArgumentException($"Group '{other}' already has a dictionary '{name}'; rename one of them.", nameof(name));
         }
@@ -263,7 +265,7 @@ public sealed class RaftBuilder
             Add(wanted, []);
         }
 
-        _dictionaryGroups[name] = group;
+        _dictionaries.TryAdd(name, dictionary);
         Services?.AddKeyedSingleton<IReplicatedDictionary<TKey, TValue>>(
             name, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetDictionary<TKey, TValue>(name));
     }
@@ -287,10 +289,7 @@ public sealed class RaftBuilder
     internal IServiceCollection RequireServices(string feature) => Services ?? throw new InvalidOperationException(
         $"{feature} needs a service, which only services.AddRaft(…) can register; use that call.");
 
-    internal string? GroupOfDictionary(string name) => _dictionaryGroups.GetValueOrDefault(name);
-
-    internal IEnumerable<string> DictionariesOf(string group) =>
-        _dictionaryGroups.Where(pair => pair.Value == group).Select(static pair => pair.Key);
+    internal string? GroupOfDictionary(string name) => _dictionaries.GetValueOrDefault(name)?.Group;
 
     internal GroupDefinition? FindGroup(string name) => _groups.TryGetValue(name, out var group) && group.Name == name
         ? group

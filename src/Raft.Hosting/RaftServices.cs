@@ -86,6 +86,9 @@ internal static class RaftServices
             provider.GetRequiredKeyedService<RaftClient>(group),
             name,
             delaysStart,
+            async stopping =>
+                await RaftHealthCheck.FindPendingBootstrapAsync(provider.GetRequiredService<RaftRuntime>(), group, stopping)
+                    is not null,
             (copy, stopping) => changed(provider, copy, stopping),
             provider,
             provider.GetRequiredService<ILogger<DictionaryWatchService>>()));

@@ -102,7 +102,11 @@ internal sealed class HttpApiFixture : IAsyncDisposable
             {
                 case Apply { Command: byte[] bytes }:
                     index++;
-                    var command = new Command(index, 1, bytes, null, default, Timestamp: 0) { LogTime = logTime() };
+                    var command = new Command(index, 1, bytes, null, default, Timestamp: 0)
+                    {
+                        LogTime = logTime(),
+                        Level = GroupLevel.Newest,
+                    };
                     return new Applied(index, 1, machine.Apply(command));
                 case Read read:
                     return new ReadResult(index, machine.Query(read.Query));

@@ -40,6 +40,12 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
     // The length shows that the cursor was copied whole.
     public static string? Format(byte[]? cursor) => cursor is null ? null : $"{Base64Url.EncodeToString(cursor)}.{cursor.Length}";
 
+    public static byte[] ParseCursor(string text) =>
+        text.Split('.') is [{ Length: > 0 } after, var lengthText]
+        && Base64Url.IsValid(after, out var length) && length == ParseNumber(lengthText)
+            ? Base64Url.DecodeFromChars(after)
+            : throw Invalid($"'{RequestTarget.Truncate(text)}' is not a cursor of this list; copy it from the previous page");
+
     public async Task RespondAsync(Func<DataRequest, Task<object>> run, params string[] parameters)
     {
         context.Features.GetRequired<RequestTargetFeature>().Target.AllowOnly(parameters);
@@ -81,12 +87,6 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
 
     private static int? ParseNumber(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
-
-    private static byte[] ParseCursor(string text) =>
-        text.Split('.') is [{ Length: > 0 } after, var lengthText]
-        && Base64Url.IsValid(after, out var length) && length == ParseNumber(lengthText)
-            ? Base64Url.DecodeFromChars(after)
-            : throw Invalid($"'{RequestTarget.Truncate(text)}' is not a cursor of this list; copy it from the previous page");
 
     private int? GetNumber(string name, int min, int max) => GetText(name) switch
     {

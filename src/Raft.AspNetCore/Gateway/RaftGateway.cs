@@ -46,8 +46,11 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     /// Replicates a command and returns its result. It is never retried here, because a retry could apply it twice. A client
     /// that uses a session can retry safely.
     /// </summary>
-    public async Task<GatewayResponse> WriteAsync(
-        byte[] command, CommandSession? session, IPAddress? client, Deadline deadline, CancellationToken aborted)
+    public Task<GatewayResponse> WriteAsync(
+        byte[] command, CommandSession? session, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
+        WriteAsync(new Apply(command) { Session = session }, client, deadline, aborted);
+
+    public async Task<GatewayResponse> WriteAsync(Apply apply, IPAddress? client, Deadline deadline, CancellationToken aborted)
     {
         if (deadline.Remaining == TimeSpan.Zero)
         {
@@ -55,8 +58,7 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
                 "the request timed out before the command was sent", RaftOutcome.NotDone, TimedOut: true);
         }
 
-        var apply = new Apply(command) { Session = session, TraceParent = Traces.Current };
-        return await HoldAsync(apply, deadline, RaftOutcome.Unknown, aborted, client);
+        return await HoldAsync(apply with { TraceParent = Traces.Current }, deadline, RaftOutcome.Unknown, aborted, client);
     }
 
     /// <summary>Queries the state machine.</summary>

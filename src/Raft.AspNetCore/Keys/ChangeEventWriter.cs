@@ -19,6 +19,7 @@ internal sealed class ChangeEventWriter
 
     private Part _part;
     private int _offset;
+    private bool _hidesSegments;
 
     private enum Part
     {
@@ -48,11 +49,12 @@ internal sealed class ChangeEventWriter
                 CultureInfo.InvariantCulture,
                 $"id: {id}\nevent: {kind}\ndata: {{\"index\":{change.Index},\"key\":\""));
             _part = Part.Key;
+            _hidesSegments = PercentEncoding.IsRewrittenAsPath(change.Key.Span);
         }
 
         if (_part == Part.Key)
         {
-            WriteText(output, PercentEncoding.Encode(NextChunk(change.Key.Span)));
+            WriteText(output, PercentEncoding.Encode(NextChunk(change.Key.Span), _hidesSegments));
             if (_offset < change.Key.Length)
             {
                 return false;

@@ -6,8 +6,7 @@ namespace Raft.AspNetCore.Keys;
 
 /// <summary>
 /// Percent-encodes and decodes arbitrary bytes in URLs. ASP.NET Core decodes a path to a string, which cannot hold arbitrary
-/// bytes, and leaves %2F and invalid escapes unchanged. Keys are bytes, so the host decodes the request line itself. A plus
-/// sign is not treated as a space.
+/// bytes, and leaves %2F and invalid escapes unchanged. Keys are bytes, so the endpoints decode the request line themselves.
 /// </summary>
 internal static class PercentEncoding
 {
@@ -18,12 +17,11 @@ internal static class PercentEncoding
     /// <param name="text">The encoded text.</param>
     /// <param name="partName">The name of the part, for error messages.</param>
     /// <param name="maximum">The maximum decoded length, in bytes.</param>
-    /// <param name="tooLongStatus">The HTTP status to return if the maximum is exceeded.</param>
+    /// <param name="isInUrl">False for a key in JSON, where a character beyond ASCII may stand for itself.</param>
     /// <exception cref="RequestRefusedException">The text is incorrectly encoded or too long.</exception>
-    public static byte[] Decode(
-        ReadOnlySpan<char> text, string partName, int maximum, int tooLongStatus = StatusCodes.Status414UriTooLong)
+    public static byte[] Decode(ReadOnlySpan<char> text, string partName, int maximum, bool isInUrl = true)
     {
-        var bytes = new byte[text.Length];
+        var bytes = new byte[Encoding.UTF8.GetByteCount(text)];
         var length = 0;
         for (var i = 0; i < text.Length; i++)
         {
@@ -35,7 +33,7 @@ internal static class PercentEncoding
                     throw new RequestRefusedException(
                         StatusCodes.Status400BadRequest,
                         $"the {partName} has '{text.Slice(i, Math.Min(3, text.Length - i))}' at character {i}; "
-                        + "two hexadecimal digits must follow %");
+                        + "two hexadecimal digits must follow %, so write a percent sign as %25");
                 }
 
                 bytes[length++] = (byte)((Hex(text[i + 1]) << 4) | Hex(text[i + 2]));
@@ -44,6 +42,11 @@ internal static class PercentEncoding
             else if (char.IsAscii(character))
             {
                 bytes[length++] = (byte)character;
+            }
+            else if (!isInUrl && Rune.DecodeFromUtf16(text[i..], out var rune, out var characters) == OperationStatus.Done)
+            {
+                length += rune.EncodeToUtf8(bytes.AsSpan(length));
+                i += characters - 1;
             }
             else
             {
@@ -54,16 +57,38 @@ internal static class PercentEncoding
 
         return length <= maximum
             ? bytes[..length]
-            : throw new RequestRefusedException(tooLongStatus, $"the {partName} has {length} bytes, but the limit is {maximum}");
+            : throw new RequestRefusedException(
+                StatusCodes.Status414UriTooLong, $"the {partName} has {length} bytes, but the limit is {maximum}");
     }
 
-    /// <summary>Encodes bytes for use in a URL path.</summary>
-    public static string Encode(ReadOnlySpan<byte> bytes)
+    /// <summary>Encodes a key, so that it names the same key in a URL's path and in its query.</summary>
+    public static string Encode(ReadOnlySpan<byte> key) => Encode(key, IsRewrittenAsPath(key));
+
+    /// <summary>Returns whether a client or proxy would turn this key into another, as tmp/../config into config.</summary>
+    public static bool IsRewrittenAsPath(ReadOnlySpan<byte> key)
+    {
+        foreach (var range in key.Split((byte)'/'))
+        {
+            var segment = key[range];
+            if (segment.SequenceEqual("."u8) || segment.SequenceEqual(".."u8)
+                || (segment.IsEmpty && range.End.Value < key.Length))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Encodes a part of a key.</summary>
+    /// <param name="bytes">The part.</param>
+    /// <param name="hidesSegments">Whether the whole key <see cref="IsRewrittenAsPath"/>.</param>
+    public static string Encode(ReadOnlySpan<byte> bytes, bool hidesSegments)
     {
         var text = new StringBuilder(bytes.Length);
         foreach (var value in bytes)
         {
-            if (Unreserved.Contains(value))
+            if (Unreserved.Contains(value) && !(hidesSegments && value is (byte)'/' or (byte)'.'))
             {
                 text.Append((char)value);
             }

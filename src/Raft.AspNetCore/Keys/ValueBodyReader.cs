@@ -4,13 +4,14 @@ using Raft.Collections.StateMachine;
 
 namespace Raft.AspNetCore.Keys;
 
-/// <summary>Reads a value from a request body, enforcing the maximum value size.</summary>
+/// <summary>Reads a request body into memory, within a size limit and the memory budget.</summary>
 internal static class ValueBodyReader
 {
     private const int InitialBufferBytes = RequestMemory.UnchargedBytes - 1;
 
-    // The value is in memory twice: in the body buffer and in the encoded command.
-    private const int Copies = 2;
+    /// <summary>Reads a body that is one value. It is in memory twice: in the buffer and in the encoded command.</summary>
+    public static Task<ReadOnlyMemory<byte>> ReadAsync(HttpContext context, Deadline deadline) =>
+        ReadAsync(context, deadline, "value", KeyValueLimits.MaxValueBytes, copies: 2);
 
     /// <summary>Reads the request body.</summary>
     /// <exception cref="RequestRefusedException">
@@ -20,22 +21,23 @@ internal static class ValueBodyReader
     /// The buffer grows with the bytes received, not to the declared Content-Length, so a client that declares a large body
     /// and sends nothing uses no memory.
     /// </remarks>
-    public static async Task<ReadOnlyMemory<byte>> ReadAsync(HttpContext context, Deadline deadline)
+    public static async Task<ReadOnlyMemory<byte>> ReadAsync(
+        HttpContext context, Deadline deadline, string name, int maxBytes, int copies)
     {
         var length = context.Request.ContentLength;
         if (length is null && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != true)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status411LengthRequired,
-                "the request has no body; send the value as the body, with Content-Length: 0 for an empty one");
+                $"the request has no body; send the {name} as the body, with Content-Length: 0 for an empty one");
         }
 
-        if (length > KeyValueLimits.MaxValueBytes)
+        if (length > maxBytes)
         {
             throw TooLarge($"{length}");
         }
 
-        var memory = context.Features.GetRequired<RequestMemory>();
+        var memory = context.Features.Get<RequestMemory>();
         using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         timeoutSource.CancelAfter(deadline.Remaining);
         try
@@ -52,15 +54,15 @@ internal static class ValueBodyReader
                 }
 
                 filled += read;
-                if (filled > KeyValueLimits.MaxValueBytes)
+                if (filled > maxBytes)
                 {
-                    throw TooLarge($"more than {KeyValueLimits.MaxValueBytes}");
+                    throw TooLarge($"more than {maxBytes}");
                 }
 
                 if (filled == buffer.Length)
                 {
-                    var size = (int)Math.Min(buffer.Length * 2L, (length ?? KeyValueLimits.MaxValueBytes) + 1);
-                    memory.Reserve((long)size * Copies);
+                    var size = (int)Math.Min(buffer.Length * 2L, (length ?? maxBytes) + 1);
+                    memory?.Reserve((long)size * copies);
                     Array.Resize(ref buffer, size);
                 }
             }
@@ -70,8 +72,8 @@ internal static class ValueBodyReader
             throw new RequestRefusedException(
                 StatusCodes.Status408RequestTimeout, "the request body did not arrive within the request timeout");
         }
-    }
 
-    private static RequestRefusedException TooLarge(string size) =>
-        new(StatusCodes.Status413PayloadTooLarge, $"the value has {size} bytes, but the limit is {KeyValueLimits.MaxValueBytes}");
+        RequestRefusedException TooLarge(string size) =>
+            new(StatusCodes.Status413PayloadTooLarge, $"the {name} has {size} bytes, but the limit is {maxBytes}");
+    }
 }

@@ -22,6 +22,15 @@ internal record EndpointSettings
     /// <summary>The number of request body bytes that the web server may read ahead. The default matches Kestrel's.</summary>
     public virtual int ReadAheadBytes => 1024 * 1024;
 
+    /// <summary>The idle time after which a watcher receives its position, and the server checks that it has a leader.</summary>
+    public TimeSpan WatchKeepAlive { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The most watchers of one group, and the setting that changes that number, if any.</summary>
+    public virtual (int Count, string? Setting) MaxWatchers => (64, null);
+
+    /// <summary>Whether the process maps the key endpoints itself, for its clients. Otherwise they are for operators.</summary>
+    public virtual bool MapsKeys => false;
+
     /// <summary>The HOCON sections that <c>/settings</c> shows.</summary>
     public virtual string[] ShownSections => ["raft", "akka.remote"];
 

@@ -4,7 +4,7 @@ namespace Raft.AspNetCore.Requests;
 
 /// <summary>The raw target of a request line: its path and query parameters, still percent-encoded.</summary>
 /// <param name="Path">The path, without the group prefix.</param>
-/// <param name="Parameters">The query parameters, in request order.</param>
+/// <param name="Parameters">The query parameters, in request order. A plus sign in a value has become a space.</param>
 internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<string, string>> Parameters)
 {
     /// <summary>The path prefix that precedes a group's name.</summary>
@@ -83,7 +83,7 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
             var equals = part.IndexOf('=');
             parameters.Add(equals < 0
                 ? new(part.ToString(), string.Empty)
-                : new(part[..equals].ToString(), part[(equals + 1)..].ToString()));
+                : new(part[..equals].ToString(), part[(equals + 1)..].ToString().Replace('+', ' ')));
         }
 
         return new RequestTarget(path, parameters.ToImmutable()) { Group = group };

@@ -129,7 +129,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
         return read;
     }
 
-    private TValue Deserialize(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
+    public TValue Deserialize(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
         try
         {

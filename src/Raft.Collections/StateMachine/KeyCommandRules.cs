@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Raft.Collections.StateMachine;
 
 /// <summary>What the leader and the tools need to know of a key-value command without applying it.</summary>
@@ -47,7 +45,7 @@ internal static class KeyCommandRules
     private static string DescribeChange(KeyValueCommand change) =>
         $"{change.Kind} {Text(change.Key)}{(change.Condition == default ? null : " (conditional)")}{For(change.TimeToLive)}";
 
-    private static string Text(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
+    private static string Text(ReadOnlyMemory<byte> bytes) => KeySpelling.Format(bytes.Span);
 
     private static string? For(long timeToLive) => timeToLive > 0 ? $" for {timeToLive} ms" : null;
 }

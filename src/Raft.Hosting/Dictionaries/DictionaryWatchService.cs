@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Common.Logging;
@@ -11,31 +12,41 @@ namespace Raft.Hosting.Dictionaries;
 /// <param name="client">The client of the dictionary's group.</param>
 /// <param name="name">The dictionary's name.</param>
 /// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
+/// <param name="isInFirstRollout">Returns whether <c>raft.ready-before-bootstrap</c> excuses the group for now.</param>
 /// <param name="onChanged">The callback.</param>
 /// <param name="services">The host's container, which the callback uses.</param>
 /// <param name="logger">The logger.</param>
 internal sealed partial class DictionaryWatchService(
-    RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> onChanged,
-    IServiceProvider services, ILogger logger)
+    RaftClient client, string name, bool delaysStart, Func<CancellationToken, Task<bool>> isInFirstRollout,
+    Func<KeyValueCopy, CancellationToken, Task> onChanged, IServiceProvider services, ILogger logger)
     : BackgroundService, IHostedLifecycleService
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RolloutPollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly TaskCompletionSource _firstNotification = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         await base.StartAsync(CancellationToken.None).ConfigureAwait(false);
+        var loggedAt = Stopwatch.GetTimestamp();
         while (delaysStart && !_firstNotification.Task.IsCompleted)
         {
-            try
+            // The group forms only once the deploy has passed this process, and until then it has no keys to miss.
+            if (await isInFirstRollout(cancellationToken).ConfigureAwait(false))
             {
-                await _firstNotification.Task.WaitAsync(BriefAbsenceFilter.GracePeriod, cancellationToken).ConfigureAwait(false);
+                LogFirstRollout(logger, name);
+                return;
             }
-            catch (TimeoutException)
+
+            if (Stopwatch.GetElapsedTime(loggedAt) >= BriefAbsenceFilter.GracePeriod)
             {
                 LogWaiting(logger, name);
+                loggedAt = Stopwatch.GetTimestamp();
             }
+
+            await Task.WhenAny(_firstNotification.Task, Task.Delay(RolloutPollInterval, cancellationToken)).ConfigureAwait(false);
+            cancellationToken.ThrowIfCancellationRequested();
         }
     }
 
@@ -69,6 +80,12 @@ internal sealed partial class DictionaryWatchService(
             }
             catch (RaftRequestException failed)
             {
+                if (await isInFirstRollout(stoppingToken).ConfigureAwait(false))
+                {
+                    await Task.Delay(RolloutPollInterval, stoppingToken).ConfigureAwait(false);
+                    continue;
+                }
+
                 LogReadFailed(logger, name, failed.Message);
                 await Task.Delay(RetryInterval, stoppingToken).ConfigureAwait(false);
             }
@@ -78,8 +95,14 @@ internal sealed partial class DictionaryWatchService(
     [LoggerMessage(
         LogLevel.Warning,
         "The host is waiting for dictionary '{Name}'; start the other servers of its group. A new cluster must first start with "
-        + "Raft__Rescue=true, so that you can run 'raftctl init' or restore it")]
+        + "Raft__Rescue=true, so that you can run 'raftctl init' or restore it. A rolling deploy that adds the group needs "
+        + "Raft__ReadyBeforeBootstrap=true")]
     private static partial void LogWaiting(ILogger logger, string name);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "Started without dictionary '{Name}', because its group does not serve yet, and Raft:ReadyBeforeBootstrap is on")]
+    private static partial void LogFirstRollout(ILogger logger, string name);
 
     [LoggerMessage(LogLevel.Error, "Failed to read dictionary '{Name}', retrying: {Reason}")]
     private static partial void LogReadFailed(ILogger logger, string name, string reason);

@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Raft.Collections.Client;
+using Raft.Collections.StateMachine;
 
 namespace Raft.Hosting.Dictionaries;
 
@@ -30,7 +31,7 @@ internal sealed partial class ReplicatedConfigurationProvider : ConfigurationPro
             var key = Encoding.UTF8.GetString(entry.Key.Span).Split('/', 2)[1];
             if (!data.TryAdd(key, Encoding.UTF8.GetString(entry.Value.Span)))
             {
-                LogIgnored(logger, key);
+                LogIgnored(logger, KeySpelling.Format(Encoding.UTF8.GetBytes(key)));
             }
         }
 

@@ -22,14 +22,14 @@ internal sealed class HttpTarget(FuzzedServers servers) : IFuzzTarget
         "/kv/a", "/kv/%00%ff", "/kv/..%2f..", "/kv", "/watch", "/sessions", "/sessions/1", "/members", "/members/n1",
         "/members/n1/demote",
         "/members/n9/promote", "/leader", "/snapshots", "/status", "/health/live", "/health/ready",
-        "/entries/1/skip", "/", "*",
+        "/entries/1/skip", "/import", "/dictionaries", "/", "*",
         "http://evil.example/kv/a", "//kv/a", "/kv/" + new string('k', 3000),
     ];
 
     private static readonly string[] Queries =
     [
         string.Empty, "?", "?expect=hello", "?expect-version=1", "?consistency=linearizable", "?consistency=stale&max-age=1s",
-        "?limit=-1",
+        "?limit=-1", "?values=true", "?values=true&cursor=YQ.1", "?dictionary=%ff", "?dictionary=a&after=+", "?add=1",
         "?limit=99999999999999999999", "?prefix=%", "?after=%zz", "?session=1&sequence=2", "?ttl=1e400", "?timeout=-1s",
         "?a&a&a&a&a&a&a&a&a&a&a&a&a&a&a&a&a",
         "?wait=1ms", "?index=9223372036854775807", "?term=-1", "?address=akka.tcp://a@b:1", "?force=true",

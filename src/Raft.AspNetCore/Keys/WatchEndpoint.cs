@@ -3,11 +3,9 @@ using System.IO.Pipelines;
 using System.Text;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
-using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.StateMachine;
 
-namespace Raft.Host.Http;
+namespace Raft.AspNetCore.Keys;
 
 /// <summary>
 /// <c>GET /watch?from=&amp;prefix=</c>: streams committed key changes from a revision as server-sent events, in order and
@@ -20,17 +18,14 @@ namespace Raft.Host.Http;
 /// <param name="log">The log for disconnected slow clients.</param>
 /// <param name="stopping">Cancelled when the host stops.</param>
 internal sealed class WatchEndpoint(
-    ChangeFeed feed, RaftGateway gateway, HttpApiSettings settings, RateLimitedHttpLog log, CancellationToken stopping)
+    ChangeFeed feed, RaftGateway gateway, EndpointSettings settings, RateLimitedHttpLog log, CancellationToken stopping)
 {
     private const string FromParameter = "from";
-    private const string PrefixParameter = "prefix";
 
     // A client that reads nothing for this long is disconnected.
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
     private int _watchers;
-
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/watch", (RequestDelegate)WatchAsync);
 
     /// <summary>Flushes the response.</summary>
     /// <exception cref="TimeoutException">The client has stopped reading.</exception>
@@ -89,12 +84,12 @@ internal sealed class WatchEndpoint(
             : throw Refused(
                 StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Truncate(text)}' is not a valid log index (1 or more)");
 
-    private async Task WatchAsync(HttpContext context)
+    public async Task WatchAsync(KeyRequest request)
     {
-        var target = context.Features.GetRequired<RequestTargetFeature>().Target;
-        target.AllowOnly(FromParameter, PrefixParameter);
-        var prefix = PercentEncoding.Decode(target.Parameter(PrefixParameter), PrefixParameter, KeyValueLimits.MaxKeyBytes);
-        if ((From(context, target) ?? await GetNextIndexAsync(context)) is not { } from)
+        var context = request.Context;
+        request.AllowOnly(FromParameter, KeyRequest.PrefixParameter);
+        var prefix = request.ReadPrefix();
+        if ((From(context, request.Target) ?? await GetNextIndexAsync(context)) is not { } from)
         {
             return;
         }
@@ -118,15 +113,16 @@ internal sealed class WatchEndpoint(
                 (isBeyondLog
                     ? $"the log ends before {from}"
                     : $"changes up to {feed.CompactedIndex} are no longer retained on this server")
-                + $"; list the keys, and watch from the list's {KeyValueEndpoints.AppliedHeader} + 1");
+                + $"; list the keys, and watch from the list's {KeyHeaders.AppliedRevision} + 1");
         }
 
-        if (Interlocked.Increment(ref _watchers) > settings.Limits.MaxWatchers)
+        if (Interlocked.Increment(ref _watchers) > settings.MaxWatchers.Count)
         {
             Interlocked.Decrement(ref _watchers);
+            var setting = settings.MaxWatchers.Setting is { } name ? $" ({name})" : null;
             throw Refused(
                 StatusCodes.Status503ServiceUnavailable,
-                $"this server already has {settings.Limits.MaxWatchers} watchers (host.http.max-watchers); try another server");
+                $"this server already has {settings.MaxWatchers.Count} watchers{setting}; try another server");
         }
 
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
@@ -135,7 +131,7 @@ internal sealed class WatchEndpoint(
             StreamedResponse.Prepare(context, "text/event-stream");
             WriteProgress(context, from);
             await FlushAsync(context, end.Token);
-            await StreamAsync(context, new Watcher(prefix) { From = from }, end.Token);
+            await StreamAsync(context, new Watcher(prefix, request.Dictionary.Length) { From = from }, end.Token);
         }
         catch (OperationCanceledException)
         {
@@ -216,7 +212,7 @@ internal sealed class WatchEndpoint(
 
         for (var (position, bytes) = (watcher.Written, 0); position < changes.Count; position++)
         {
-            var change = changes[position];
+            var change = changes[position] with { Key = changes[position].Key[watcher.DictionaryBytes..] };
             var endsCommand = position == changes.Count - 1 || changes[position + 1].Index != change.Index;
             watcher.From = change.Index;
             if (bytes > ChangeEventWriter.ChunkBytes || !watcher.Event.Write(output, change, endsCommand))
@@ -272,11 +268,14 @@ internal sealed class WatchEndpoint(
     }
 
     /// <summary>A watcher's position in the feed, which is the only state that the server keeps for it.</summary>
-    private sealed class Watcher(byte[] prefix)
+    private sealed class Watcher(byte[] prefix, int dictionaryBytes)
     {
         public required long From { get; set; }
 
         public byte[] Prefix { get; } = prefix;
+
+        /// <summary>The length of the dictionary's name and its slash, which the events omit from each key.</summary>
+        public int DictionaryBytes { get; } = dictionaryBytes;
 
         /// <summary>The number of changes of the command at <see cref="From"/> that have been written.</summary>
         public int Written { get; set; }

@@ -1,0 +1,88 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Raft.AspNetCore.Keys;
+using Raft.Collections.StateMachine;
+using Raft.Tables.Formats;
+
+namespace Raft.Commands;
+
+/// <summary>A key that a server or a backup has.</summary>
+/// <param name="Key">The key, without the name of the command's dictionary.</param>
+/// <param name="Value">The value; empty if only keys were requested.</param>
+/// <param name="Version">The key's version.</param>
+/// <param name="TimeToLive">The milliseconds that it has left; null if it is permanent.</param>
+internal sealed record StoredKey(byte[] Key, byte[] Value, long Version, long? TimeToLive);
+
+/// <summary>Reads the keys of a running group, page by page. Each page is of one moment, but the whole list is not.</summary>
+/// <param name="client">The servers.</param>
+/// <param name="path">The path of <c>/kv</c>, with a query that names any dictionary.</param>
+internal sealed class ServerKeys(FailoverHttpClient client, string path)
+{
+    // A web server takes 8 KiB in a URL, and 32 KiB in headers. Only Raft.Host takes a longer URL.
+    private const int MaxCursorInUrl = 2048;
+    private const int MaxCursorInHeader = 28 * 1024;
+
+    public int PageSize { get; init; } = KeyValueLimits.MaxListedKeys;
+
+    /// <exception cref="HttpRequestException">A request failed.</exception>
+    public async IAsyncEnumerable<StoredKey> ReadAsync(
+        byte[] prefix, string? cursor, bool withValues, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var list = $"{path}&prefix={PercentEncoding.Encode(prefix)}&limit={PageSize}";
+        var listsValues = withValues;
+        var start = StartAt(cursor);
+        while (true)
+        {
+            using var response = await client.SendAsync(
+                HttpMethod.Get, list + start + DataOptions.Parameter("values", listsValues), body: null, cancellationToken);
+
+            // A server or a leader of 0.3.0 lists no values. Any other cause of the error recurs without them.
+            if (listsValues && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.InternalServerError)
+            {
+                listsValues = false;
+                continue;
+            }
+
+            var page = await FailoverHttpClient.ReadJsonAsync(response, cancellationToken);
+            var lines = page["error"] is { } error
+                ? throw new HttpRequestException(error.ToString())
+                : page["keys"].Deserialize<KeyLine[]>(DataFormat.Options)!;
+            foreach (var line in lines)
+            {
+                var value = listsValues ? line.ReadValue() : withValues ? await GetAsync(line.Key!, cancellationToken) : [];
+                if (value is not null)
+                {
+                    yield return new StoredKey(KeyOptions.Decode(line.Key!), value, line.Version!.Value, line.TtlMs);
+                }
+            }
+
+            if (!(bool)page["truncated"]!)
+            {
+                client.SetHeader(DataQuery.CursorHeader, null);
+                yield break;
+            }
+
+            start = page["cursor"] is { } next ? StartAt((string?)next) : $"&after={lines[^1].Key}";
+        }
+    }
+
+    private string StartAt(string? cursor)
+    {
+        var isInHeader = cursor?.Length is > MaxCursorInUrl and <= MaxCursorInHeader;
+        client.SetHeader(DataQuery.CursorHeader, isInHeader ? cursor : null);
+        return DataOptions.Parameter("cursor", isInHeader ? null : cursor);
+    }
+
+    private async Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken)
+    {
+        using var response = await client.SendAsync(HttpMethod.Get, $"{path}&key={key}", body: null, cancellationToken);
+        return response.StatusCode switch
+        {
+            HttpStatusCode.OK => await response.Content.ReadAsByteArrayAsync(cancellationToken),
+            HttpStatusCode.NotFound => null,
+            _ => throw new HttpRequestException(
+                $"{(await FailoverHttpClient.ReadJsonAsync(response, cancellationToken))["error"]}"),
+        };
+    }
+}
