@@ -71,8 +71,18 @@ public sealed class KeyCommandTests : IAsyncLifetime, IDisposable
 
         await RefuseAsync("kv get Flag --group collections", "--dictionary");
         await RefuseAsync("kv delete Flag --group collections", "--dictionary");
-        await RefuseAsync("debug log", "The URL is right");
         await RefuseAsync($"kv list --url {_apps[0].Urls.Single()}", "MapRaft prefix");
+    }
+
+    [Fact]
+    public async Task Request_that_the_application_does_not_serve_does_not_blame_a_correct_URL()
+    {
+        await StartAsync();
+
+        var (_, _, error) = await TryAsync("debug log");
+
+        Assert.Contains("The URL is right", error, Ordinal);
+        Assert.DoesNotContain("--url", error, Ordinal);
     }
 
     [Fact]

@@ -24,6 +24,7 @@ internal static class Hedging
         using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var running = new List<Task<T>>();
         var reasons = new List<string>();
+        var wasSilent = false;
         using var next = servers.GetEnumerator();
         try
         {
@@ -51,6 +52,7 @@ internal static class Hedging
                 catch (HttpRequestException failure)
                 {
                     reasons.Add(failure.Message);
+                    wasSilent |= failure.StatusCode is null;
                 }
             }
         }
@@ -67,6 +69,7 @@ internal static class Hedging
             }
         }
 
-        throw new HttpRequestException($"{string.Join("; ", reasons)}. {Remedy}");
+        // A response has its own remedy, and its URL may be right.
+        throw new HttpRequestException(string.Join("; ", reasons) + (wasSilent ? $". {Remedy}" : null));
     }
 }
