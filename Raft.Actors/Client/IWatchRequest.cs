@@ -11,6 +11,6 @@ internal interface IWatchRequest : INoSerializationVerificationNeeded
     /// <summary>Returns a value that is equal for two requests if they watch the same keys.</summary>
     object GetScope();
 
-    /// <summary>Creates the props of the actor that runs the watch, as a child of the client's actor.</summary>
-    Props CreateProps(RaftClient client);
+    /// <summary>Reads the watch's steps without end. The watch counts as started with the first.</summary>
+    IAsyncEnumerable<WatchStep> ReadStepsAsync(RaftClient client);
 }

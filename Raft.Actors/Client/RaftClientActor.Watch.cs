@@ -35,7 +35,7 @@ internal sealed partial class RaftClientActor
     private void StartWatch(WatchKey key, IWatchRequest watch)
     {
         _clientOfWatches ??= new RaftClient(Self, _settings);
-        var actor = Context.Watch(Context.ActorOf(watch.CreateProps(_clientOfWatches)));
+        var actor = Context.Watch(Context.ActorOf(WatchActor.Props(watch, _clientOfWatches)));
         _watches.Add(key, new RunningWatch(actor, Successor: null));
         _watchKeys.Add(actor, key);
     }

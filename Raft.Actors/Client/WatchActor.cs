@@ -1,20 +1,27 @@
 namespace Raft.Actors.Client;
 
+/// <summary>The progress of a watch.</summary>
+/// <param name="Message">The message for the subscriber; null if nothing has changed.</param>
+/// <param name="Next">The revision from which a later watch resumes.</param>
+internal sealed record WatchStep(object? Message, long Next);
+
 /// <summary>
-/// Runs one watch. It polls the servers through its parent, the client's actor, and delivers changes at the subscriber's
-/// pace. If a server fails, polling resumes on another from the same index. At most one batch is unacknowledged and one more
-/// is buffered.
+/// Runs one watch of keys or rows, and delivers its steps to an actor at that actor's pace. At most one message is
+/// unacknowledged, and one more is buffered.
 /// </summary>
-internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
-    : UntypedActor, IWithTimers
+internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : UntypedActor, IWithTimers, IDisposable
 {
-    private readonly WatchCursor _cursor = new(watch.From, watch.Prefix, settings);
+    private readonly CancellationTokenSource _stopped = new();
     private long _nextUndelivered = watch.From;
+    private bool _hasStarted;
     private bool _isAwaitingAck;
-    private ChangesRead? _buffered;
+    private StepRead? _buffered;
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
+
+    public static Props Props(IWatchRequest watch, RaftClient client) =>
+        Akka.Actor.Props.Create(() => new WatchActor(watch, client));
 
     /// <summary>Returns the reason why a watch cannot start, or null if it can.</summary>
     /// <param name="watch">The request.</param>
@@ -29,33 +36,40 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
         _ => null,
     };
 
+    public void Dispose() => _stopped.Dispose();
+
     /// <inheritdoc />
     protected override void PreStart()
     {
         Context.Watch(watch.Subscriber);
-        watch.Subscriber.Tell(new WatchStarted(), Self);
-        PollNext();
+        _ = ReadAsync(Self, _stopped.Token);
     }
+
+    /// <inheritdoc />
+    protected override void PostStop() => _stopped.Cancel();
 
     /// <inheritdoc />
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case ChangesRead read:
-                OnRead(read);
+            case StepRead { Step.Message: not null } read when _isAwaitingAck:
+                _buffered = read;
+                break;
+            case StepRead read:
+                Deliver(read);
                 break;
             case ContinueWatch:
                 OnContinue();
                 break;
-            case RaftFailure failure:
-                OnFailure(failure);
-                break;
-            case Tick.Poll:
-                PollNext();
-                break;
             case Tick.AckTimeout:
-                End(WatchEnded.BySlowSubscriber(_nextUndelivered, settings.WatchAckTimeout));
+                End(WatchEnded.BySlowSubscriber(_nextUndelivered, client.Settings.WatchAckTimeout));
+                break;
+            case Status.Failure { Cause: RaftRequestException failed }:
+                End(WatchEnded.ByFailure(_nextUndelivered, failed.Failure));
+                break;
+            case Status.Failure failure:
+                End(new WatchEnded(_nextUndelivered, WatchEnd.Refused, failure.Cause.Message));
                 break;
             case StopWatching or Terminated:
                 Context.Stop(Self);
@@ -66,44 +80,27 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
         }
     }
 
-    private void PollNext() => Context.Parent.Tell(_cursor.NextRequest(settings.WatchWait), Self);
-
-    private void OnFailure(RaftFailure failure)
+    /// <summary>Sends each step to the actor, and waits until that has passed it on.</summary>
+    private async Task ReadAsync(IActorRef actor, CancellationToken stopped)
     {
-        if (_cursor.OnFailure(failure) is { } final)
+        try
         {
-            End(WatchEnded.ByFailure(_cursor.Next, final));
+            await foreach (var step in watch.ReadStepsAsync(client).WithCancellation(stopped).ConfigureAwait(false))
+            {
+                // Rows are decoded in the continuation, which must stay off the actor's thread.
+                var demand = client.Environment.NewResponse();
+                actor.Tell(new StepRead(step, demand), ActorRefs.NoSender);
+                await demand.Task.WaitAsync(stopped).ConfigureAwait(false);
+            }
         }
-        else
+        catch (Exception failure) when (!stopped.IsCancellationRequested)
         {
-            Timers.StartSingleTimer(Tick.Poll, Tick.Poll, settings.MinBackoff);
-        }
-    }
-
-    private void OnRead(ChangesRead read)
-    {
-        _cursor.Advance(read);
-        if (read.Changes.IsEmpty)
-        {
-            PollNext();
-        }
-        else if (_isAwaitingAck)
-        {
-            _buffered = read;
-        }
-        else
-        {
-            Deliver(read);
+            actor.Tell(new Status.Failure(failure), ActorRefs.NoSender);
         }
     }
 
     private void OnContinue()
     {
-        if (!_isAwaitingAck)
-        {
-            return;
-        }
-
         _isAwaitingAck = false;
         Timers.Cancel(Tick.AckTimeout);
         if (_buffered is { } buffered)
@@ -113,30 +110,35 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
         }
     }
 
-    private void Deliver(ChangesRead read)
+    private void Deliver(StepRead read)
     {
-        _nextUndelivered = read.Next;
-        _isAwaitingAck = true;
-        Timers.StartSingleTimer(Tick.AckTimeout, Tick.AckTimeout, settings.WatchAckTimeout);
-        watch.Subscriber.Tell(new KeysChanged(read.Changes, read.Next), Self);
-        PollNext();
+        if (!_hasStarted)
+        {
+            _hasStarted = true;
+            watch.Subscriber.Tell(new WatchStarted(), Self);
+        }
+
+        _nextUndelivered = read.Step.Next;
+        if (read.Step.Message is { } changes)
+        {
+            _isAwaitingAck = true;
+            Timers.StartSingleTimer(Tick.AckTimeout, Tick.AckTimeout, client.Settings.WatchAckTimeout);
+            watch.Subscriber.Tell(changes, Self);
+        }
+
+        read.Demand.SetResult(read);
     }
 
     private void End(WatchEnded end)
     {
-        if (_buffered is { } buffered && end.End != WatchEnd.TooSlow)
-        {
-            // Deliver the buffered changes before the final message, without waiting for an acknowledgement.
-            watch.Subscriber.Tell(new KeysChanged(buffered.Changes, buffered.Next), Self);
-        }
-
         watch.Subscriber.Tell(end, Self);
         Context.Stop(Self);
     }
 
+    private sealed record StepRead(WatchStep Step, TaskCompletionSource<object> Demand) : INoSerializationVerificationNeeded;
+
     private enum Tick
     {
-        Poll,
         AckTimeout,
     }
 }

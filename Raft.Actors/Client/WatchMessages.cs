@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
 
 namespace Raft.Messages;
@@ -22,7 +23,18 @@ public sealed record Watch(IActorRef Subscriber, long From, ReadOnlyMemory<byte>
 {
     object IWatchRequest.GetScope() => Convert.ToHexString(Prefix.Span);
 
-    Props IWatchRequest.CreateProps(RaftClient client) => Props.Create(() => new WatchActor(this, client.Settings));
+    IAsyncEnumerable<WatchStep> IWatchRequest.ReadStepsAsync(RaftClient client) => ReadAsync(client);
+
+    private async IAsyncEnumerable<WatchStep> ReadAsync(
+        RaftClient client, [EnumeratorCancellation] CancellationToken stop = default)
+    {
+        yield return new WatchStep(Message: null, From);
+        var reads = client.ReadChangesAsync(From, source: default, Prefix, client.Settings.WatchWait, stop);
+        await foreach (var (next, changes) in reads.ConfigureAwait(false))
+        {
+            yield return new WatchStep(changes.IsEmpty ? null : new KeysChanged(changes, next), next);
+        }
+    }
 }
 
 /// <summary>Notifies a subscriber that its watch has started. The sender is the watch's actor.</summary>

@@ -22,7 +22,7 @@ internal sealed class VirtualTime : ITestTime
 
     public VirtualTime(string plugins, ITestOutputHelper output)
     {
-        _world = new SimulatedWorld((ulong)TestSeed.Value, new Trace(keepsText: false), config: plugins + Configuration);
+        _world = SimulatedClients.CreateWorld((ulong)TestSeed.Value, plugins + Configuration);
         _world.Logged = (_, line) => output.WriteLine($"{_world.Elapsed} {line.LogLevel()} {line.Message} {line.Cause}");
         _random = SeededRandom.Stream(_world.Seed, "nodes");
     }

@@ -2,6 +2,7 @@ using Raft.Actors.Client;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;
 
@@ -108,7 +109,7 @@ public sealed class ClientLivenessTests
     // thread.
     private void StartGroup()
     {
-        _clock = new SimulatedWorld(1, new Trace(keepsText: false));
+        _clock = SimulatedClients.CreateWorld(1);
         _world = new LivenessWorld(_clock);
         RunUntil(() => Group.Leader is not null, seconds: 10);
     }

@@ -26,7 +26,7 @@ public sealed record WatchTable<TKey, TRow>(IActorRef Subscriber, string Table, 
 {
     object IWatchRequest.GetScope() => Table;
 
-    Props IWatchRequest.CreateProps(RaftClient client) => TableWatchActor.Props(this, client, ReadAsync(client));
+    IAsyncEnumerable<WatchStep> IWatchRequest.ReadStepsAsync(RaftClient client) => ReadAsync(client);
 
     private async IAsyncEnumerable<WatchStep> ReadAsync(
         RaftClient client, [EnumeratorCancellation] CancellationToken stop = default)
@@ -90,9 +90,7 @@ public sealed record FollowTable<TKey, TRow>(IActorRef Subscriber, string Table)
         }
     }
 
-    Props IWatchRequest.CreateProps(RaftClient client)
-    {
-        var updates = new ClientWatchSource(client).FollowAsync(Table, Range);
-        return TableWatchActor.Props(this, client, updates.Select(static update => new WatchStep(update, update.Revision + 1)));
-    }
+    IAsyncEnumerable<WatchStep> IWatchRequest.ReadStepsAsync(RaftClient client) => new ClientWatchSource(client)
+        .FollowAsync(Table, Range)
+        .Select(static update => new WatchStep(update, update.Revision + 1));
 }
