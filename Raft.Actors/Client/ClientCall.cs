@@ -35,6 +35,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <inheritdoc cref="ClientRequest.OnOverload"/>
     public OverloadPolicy OnOverload { get; init; }
 
+    /// <summary>The session in which a command is sent, or which a registration or a keep-alive is for.</summary>
+    public required ClientSessionState Owner { get; init; }
+
     /// <summary>Whether the request can safely be sent more than once.</summary>
     public bool IsSafeToResend => mode != SendMode.Sessionless || _rules.IsIdempotent;
 

@@ -53,6 +53,12 @@ internal enum OverloadPolicy
 
     /// <summary>The command goes ahead of those that wait in the client. For operators.</summary>
     Overtake,
+
+    /// <summary>
+    /// The command is sent in a second session, so that it waits for no other kind of command. For renewals that must not be
+    /// applied twice.
+    /// </summary>
+    Bypass,
 }
 
 /// <summary>The response to a <see cref="ClientRequest"/> that has a <see cref="ClientRequest.Context"/>.</summary>
@@ -66,6 +72,9 @@ public sealed record ClientResponse(object Response, object Context) : INoSerial
 /// <param name="Source">The history to which that index refers; the default before the first response.</param>
 internal sealed record WatchPoll(long Number, long From, ChangeSource Source)
 {
+    /// <summary>Whether the first attempt goes to the leader, which applies an entry before its followers learn to.</summary>
+    public bool PrefersLeader { get; init; }
+
     /// <summary>Returns the response, or <see cref="ChangesCompacted"/> if its changes belong to another history.</summary>
     public object Check(object response) =>
         response is ChangesRead read && !read.Source.Continues(Source) ? new ChangesCompacted(From) : response;

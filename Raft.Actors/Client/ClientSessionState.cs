@@ -10,9 +10,14 @@ namespace Raft.Actors.Client;
 /// behind it, each at the cost of a log entry. The client then halves the window, and grows it by one after each successful
 /// round, like TCP's congestion control.
 /// </remarks>
-internal sealed class ClientSessionState
+/// <param name="clientPath">The name under which the leader's admission control gives the session its share.</param>
+internal sealed class ClientSessionState(ActorPath clientPath)
 {
     private const int MaxIdleResults = 256;
+
+    private static readonly IComparer<ClientCall> OperatorsFirst = Comparer<ClientCall>.Create(static (left, right) =>
+        (left.OnOverload != OverloadPolicy.Overtake, left.Number)
+            .CompareTo((right.OnOverload != OverloadPolicy.Overtake, right.Number)));
 
     private readonly LinkedList<ClientCall> _pending = new();
     private long _sequence;
@@ -34,7 +39,21 @@ internal sealed class ClientSessionState
     /// <summary>The session id; 0 while there is no session.</summary>
     public long Id { get; private set; }
 
+    public ActorPath ClientPath => clientPath;
+
     public SlowStart SlowStart { get; } = new();
+
+    /// <summary>The commands that have no sequence number yet, in the order in which they get one.</summary>
+    public SortedSet<ClientCall> Waiting { get; } = new(OperatorsFirst);
+
+    /// <summary>Whether a registration is pending, or has just failed.</summary>
+    public bool IsRegistering { get; set; }
+
+    /// <summary>The latest registration; null if there was none.</summary>
+    public ClientCall? Registration { get; set; }
+
+    /// <summary>Why there is no session; null if there is one, or if no attempt has failed.</summary>
+    public RaftFailure? RegistrationFailure => Id == 0 ? Registration?.LastFailure : null;
 
     /// <summary>The number of pending commands.</summary>
     public int Count => _pending.Count;

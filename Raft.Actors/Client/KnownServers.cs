@@ -107,7 +107,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return _localAddress;
         }
 
-        if (Leader is not null && call.IsForLeader)
+        if (Leader is not null && (call.IsForLeader || call is { Attempts: 0, Poll.PrefersLeader: true }))
         {
             return Leader;
         }

@@ -6,6 +6,11 @@ namespace Raft;
 /// <summary>Watches, which deliver committed key changes in log order and without gaps, even if servers fail.</summary>
 public sealed partial class RaftClient
 {
+    private static readonly TimeSpan MaxLeaderPoll = TimeSpan.FromSeconds(1);
+
+    // A silent leader must not hold the caller up for much longer than it asked to wait.
+    private static readonly TimeSpan LeaderPollMargin = TimeSpan.FromSeconds(0.5);
+
     /// <summary>
     /// Subscribes an actor to committed key changes, which are delivered in log order and without gaps, even if servers fail.
     /// </summary>
@@ -43,6 +48,19 @@ public sealed partial class RaftClient
                 yield return change;
             }
         }
+    }
+
+    /// <summary>Long-polls for the changes after a read, for at most a second, and preferably at the leader.</summary>
+    /// <exception cref="RaftRequestException">The server has no such changes, or none responded in time.</exception>
+    internal Task<ChangesRead> PollLeaderAsync(
+        long after, ReadOnlyMemory<byte> prefix, TimeSpan maxWait, CancellationToken cancellationToken)
+    {
+        var poll = new ReadChanges(after + 1, prefix) { Wait = new[] { maxWait, Settings.WatchWait, MaxLeaderPoll }.Min() };
+        var request = new ClientRequest(poll, poll.Wait + LeaderPollMargin)
+        {
+            Poll = new(after, poll.From, Source: default) { PrefersLeader = true },
+        };
+        return AskAsync<ChangesRead>(request, cancellationToken);
     }
 
     /// <summary>Long-polls the servers for changes and yields every response, including empty ones.</summary>

@@ -64,6 +64,14 @@ public sealed partial class RaftClient
         _watchdog = new(() => CallWatchdog.Watch(actor, Time));
     }
 
+    /// <summary>Creates a client for the test kit, whose actor responds before <c>Tell</c> returns, and never stops.</summary>
+    internal RaftClient(IActorRef actor, ClientEnvironment environment)
+        : this(actor)
+    {
+        Environment = environment;
+        _watchdog = new(() => new CallWatchdog(Time));
+    }
+
     /// <summary>
     /// The actor that implements this client. It accepts Raft requests, <see cref="ClientRequest"/> and
     /// <see cref="Watch"/>.
@@ -299,10 +307,11 @@ public sealed partial class RaftClient
 
         // A long poll is always pending, so counting it would make the only caller wait for a batch.
         var batcher = request.Request is ReadChanges ? new RequestBatcher() : _batcher;
+        var isRenewal = request.IsIdempotent || request.OnOverload == OverloadPolicy.Bypass;
         object response;
         try
         {
-            batcher.Send(Actor, request, pending, isUrgent: request.IsIdempotent || Environment.IsSingleThreaded);
+            batcher.Send(Actor, request, pending, isUrgent: isRenewal || Environment.IsSingleThreaded);
             using var cancellation = pending.CancelOn(cancellationToken);
             response = await pending.Response.ConfigureAwait(false);
         }

@@ -27,7 +27,7 @@ internal sealed partial class RaftClientActor
             return null;
         }
 
-        var wait = overload.ServiceTime * (_session.Count + _waitingForSession.Count);
+        var wait = overload.ServiceTime * (_mainSession.Count + _mainSession.Waiting.Count);
         return wait > (request.Timeout ?? _settings.Timeout) * UsableShareOfTimeout ? overload : null;
     }
 

@@ -144,7 +144,7 @@ internal sealed partial class RaftClientActor
         foreach (var address in addresses.Where(address => _probedInRound.Add(address) && !_probes.ContainsKey(address)))
         {
             var probe = _probes[address] = new Probe(address, Now);
-            probe.ReplyTo = new ResponseRef(Self, probe, _clientPath);
+            probe.ReplyTo = new ResponseRef(Self, probe, _mainSession.ClientPath);
             Timers.StartSingleTimer(probe, probe, _settings.AttemptTimeout);
             _resolve(address).Tell(new GetStatus(), probe.ReplyTo);
         }

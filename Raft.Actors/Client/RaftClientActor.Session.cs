@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Actors.Client;
 
@@ -12,33 +13,28 @@ namespace Raft.Actors.Client;
 /// </remarks>
 internal sealed partial class RaftClientActor
 {
-    private static readonly IComparer<ClientCall> OperatorsFirst = Comparer<ClientCall>.Create(static (left, right) =>
-        (left.OnOverload != OverloadPolicy.Overtake, left.Number)
-            .CompareTo((right.OnOverload != OverloadPolicy.Overtake, right.Number)));
+    private readonly ClientSessionState _mainSession = CreateSession(Context.Self.Path.Name);
+    private readonly ClientSessionState _bypassSession = CreateSession($"{Context.Self.Path.Name}-bypass");
 
-    private readonly SortedSet<ClientCall> _waitingForSession = new(OperatorsFirst);
-    private readonly ClientSessionState _session = new();
-    private bool _isRegistering;
-    private ClientCall? _registration;
-
-    private RaftFailure? RegistrationFailure => _session.Id == 0 ? _registration?.LastFailure : null;
+    private static ClientSessionState CreateSession(string name) => new(ResponseRef.GetClientPath(Context.Self, name));
 
     /// <summary>Sends a new command, or queues it until the session can take it.</summary>
     private void StartCommand(ClientCall call)
     {
-        if (_session.Count == 0 && _waitingForSession.Count == 0)
+        var session = call.Owner;
+        if (session.Count == 0 && session.Waiting.Count == 0)
         {
-            _session.SlowStart.OnIdle(Now);
+            session.SlowStart.OnIdle(Now);
         }
 
-        if (_session.HasCapacity)
+        if (session.HasCapacity)
         {
-            _session.Add(call);
+            session.Add(call);
             SendAttempt(call);
         }
         else
         {
-            Enqueue(call, _waitingForSession);
+            Enqueue(call, session.Waiting);
         }
     }
 
@@ -47,12 +43,13 @@ internal sealed partial class RaftClientActor
     /// </summary>
     private void RetryCommand(ClientCall call, TimeSpan delay)
     {
-        _session.OnRetryNeeded();
-        if (call.Unsupported is { } unsupported && call != _session.Newest)
+        var session = call.Owner;
+        session.OnRetryNeeded();
+        if (call.Unsupported is { } unsupported && call != session.Newest)
         {
             Finish(call, call.ToFinalFailure(unsupported));
         }
-        else if (call == _session.Oldest && delay > TimeSpan.Zero)
+        else if (call == session.Oldest && delay > TimeSpan.Zero)
         {
             call.Unpark();
             Schedule(call, Now + delay);
@@ -65,15 +62,15 @@ internal sealed partial class RaftClientActor
     }
 
     /// <summary>Sends the commands that no longer have to wait, and registers a session if they need one.</summary>
-    private void SendWaitingCommands()
+    private void SendWaitingCommands(ClientSessionState session)
     {
         // An upgrade can take hours, and the later commands do not depend on it.
-        if (_waitingForSession.Count > 0 && _session.Newest is { Unsupported: { } unsupported } blocking)
+        if (session.Waiting.Count > 0 && session.Newest is { Unsupported: { } unsupported } blocking)
         {
             Finish(blocking, blocking.ToFinalFailure(unsupported));
         }
 
-        while (_session.Oldest is { IsParked: true } oldest)
+        while (session.Oldest is { IsParked: true } oldest)
         {
             if (!TryShed(oldest))
             {
@@ -81,9 +78,9 @@ internal sealed partial class RaftClientActor
             }
         }
 
-        while (_session.HasCapacity && _waitingForSession.Min is { } next)
+        while (session.HasCapacity && session.Waiting.Min is { } next)
         {
-            Dequeue(next, _waitingForSession);
+            Dequeue(next, session.Waiting);
             if (!TryShed(next))
             {
                 StartCommand(next);
@@ -91,30 +88,31 @@ internal sealed partial class RaftClientActor
         }
 
         // A command of the expired session may still start over, and must then precede the waiting ones.
-        if (_session.Id == 0 && _session.Oldest is null && _waitingForSession.Count > 0 && !_isRegistering)
+        if (session.Id == 0 && session.Oldest is null && session.Waiting.Count > 0 && !session.IsRegistering)
         {
-            _isRegistering = true;
-            _registration = Start(new RegisterSession(), SendMode.Immediate, _settings.Timeout, null);
+            session.IsRegistering = true;
+            session.Registration = Start(new RegisterSession(), SendMode.Immediate, _settings.Timeout, session);
         }
 
-        if (_session.HasResultsToRelease)
+        if (session.HasResultsToRelease)
         {
-            SendKeepAlive();
+            SendKeepAlive(session);
         }
     }
 
     /// <summary>Resends the oldest command, and the parked commands that directly follow it.</summary>
     private void ResendFrom(ClientCall oldest)
     {
-        if (_session.Id == 0)
+        var session = oldest.Owner;
+        if (session.Id == 0)
         {
             RestartOrFail(oldest);
             return;
         }
 
-        for (var call = oldest; call is not null; call = call.IsAwaitingResponse ? _session.FindParkedAfter(call) : null)
+        for (var call = oldest; call is not null; call = call.IsAwaitingResponse ? session.FindParkedAfter(call) : null)
         {
-            _session.Restamp(call);
+            session.Restamp(call);
             SendAttempt(call);
         }
     }
@@ -128,44 +126,49 @@ internal sealed partial class RaftClientActor
             return;
         }
 
-        _session.Remove(call);
+        call.Owner.Remove(call);
         call.Reset();
-        Enqueue(call, _waitingForSession);
+        Enqueue(call, call.Owner.Waiting);
     }
 
-    private void SendKeepAlive() => Start(_session.CreateKeepAlive(), SendMode.Immediate, _settings.Timeout, null);
+    private void SendKeepAlive(ClientSessionState session) =>
+        Start(session.CreateKeepAlive(), SendMode.Immediate, _settings.Timeout, session);
 
-    private void OnRegistered(SessionRegistered registered)
+    private void OnRegistered(ClientSessionState session, SessionRegistered registered)
     {
-        _isRegistering = false;
-        _session.Begin(registered.SessionId, registered.MaxResults);
-        Timers.StartPeriodicTimer(Tick.KeepAlive, Tick.KeepAlive, registered.Timeout / 3);
+        session.IsRegistering = false;
+        session.Begin(registered.SessionId, registered.MaxResults);
+        Timers.StartPeriodicTimer(new KeepAliveDue(session), new KeepAliveDue(session), registered.Timeout / 3);
         _logger.Info("The client of group {Group} registered session {SessionId}", _settings.Group, registered.SessionId);
     }
 
-    private void OnRegistrationFailed(object response)
+    private void OnRegistrationFailed(ClientSessionState session, object response)
     {
         // A client whose certificate may not write never gets a session, and its callers must learn why.
-        while (response is InvalidRequest && _waitingForSession.Min is { } waiting)
+        while (response is InvalidRequest && session.Waiting.Min is { } waiting)
         {
             Finish(waiting, response);
         }
 
-        _isRegistering = _waitingForSession.Count > 0;
-        if (_isRegistering)
+        session.IsRegistering = session.Waiting.Count > 0;
+        if (session.IsRegistering)
         {
-            Timers.StartSingleTimer(Tick.Register, Tick.Register, _settings.MaxBackoff);
+            Timers.StartSingleTimer(new RegistrationDue(session), new RegistrationDue(session), _settings.MaxBackoff);
         }
     }
 
-    private void OnSessionExpired(long sessionId)
+    private void OnSessionExpired(ClientSessionState session, long sessionId)
     {
-        if (sessionId == _session.Id && sessionId > 0)
+        if (sessionId == session.Id && sessionId > 0)
         {
             _logger.Warning("Session {SessionId} of the client of group {Group} expired; the client will register a new one",
                 sessionId, _settings.Group);
-            _session.End();
-            Timers.Cancel(Tick.KeepAlive);
+            session.End();
+            Timers.Cancel(new KeepAliveDue(session));
         }
     }
+
+    private sealed record KeepAliveDue(ClientSessionState Session) : INoSerializationVerificationNeeded;
+
+    private sealed record RegistrationDue(ClientSessionState Session) : INoSerializationVerificationNeeded;
 }

@@ -24,7 +24,6 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private readonly Func<string, IActorRef> _resolve;
     private readonly Random _random;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private readonly ActorPath _clientPath = ResponseRef.GetClientPath(Context.Self, Context.Self.Path.Name);
     private readonly KnownServers _servers;
     private readonly CallSchedule _calls = new();
     private readonly SortedSet<ClientCall> _queued = new(ArrivalOrder);
@@ -73,7 +72,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     protected override void OnReceive(object message)
     {
         Handle(message);
-        SendWaitingCommands();
+        SendWaitingCommands(_mainSession);
+        SendWaitingCommands(_bypassSession);
         while (_inFlight < MaxInFlight && _queued.Min is { } next)
         {
             Dequeue(next, _queued);
@@ -85,7 +85,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.IsIdempotent:
+            case ClientRequest request when CountAhead(request) >= _settings.MaxRequests:
                 request.ResponseRefOf(Sender).Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
             case ClientRequest request when GetOverloadRefusal(request) is { } overload:
@@ -93,7 +93,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
             case ClientRequest request:
                 var caller = request.ResponseRefOf(Sender);
-                Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, caller, request);
+                var session = request.OnOverload == OverloadPolicy.Bypass ? _bypassSession : _mainSession;
+                Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, session, caller, request);
                 break;
             case ServerRequest request when _servers.At(request.Position) is { } address:
                 _resolve(address).Forward(
@@ -138,13 +139,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case Tick.Due:
                 OnDue();
                 break;
-            case Tick.Register:
-                _isRegistering = false;
+            case RegistrationDue due:
+                due.Session.IsRegistering = false;
                 break;
-            case Tick.KeepAlive when _session.Id > 0:
-                SendKeepAlive();
+            case KeepAliveDue { Session.Id: > 0 } due:
+                SendKeepAlive(due.Session);
                 break;
-            case Tick.KeepAlive:
+            case KeepAliveDue:
                 break;
             case Terminated terminated:
                 OnWatchStopped(terminated.ActorRef);
@@ -174,11 +175,22 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             probe.ReplyTo!.Close();
         }
 
-        if (_session.Id > 0 && _servers.Leader is { } leader)
+        foreach (var session in new[] { _mainSession, _bypassSession })
         {
-            _resolve(leader).Tell(new CloseSession(_session.Id) { Group = _servers.Identity }, ActorRefs.NoSender);
+            if (session.Id > 0 && _servers.Leader is { } leader)
+            {
+                _resolve(leader).Tell(new CloseSession(session.Id) { Group = _servers.Identity }, ActorRefs.NoSender);
+            }
         }
     }
+
+    /// <summary>Counts the pending requests that share a new one's limit. Other requests must not crowd a renewal out.</summary>
+    private int CountAhead(ClientRequest request) => request switch
+    {
+        { IsIdempotent: true } => 0,
+        { OnOverload: OverloadPolicy.Bypass } => _bypassSession.Count + _bypassSession.Waiting.Count,
+        _ => _calls.All.Count,
+    };
 
     // A watch polls continuously, and each poll mostly waits at the server, so polls bypass the in-flight limit.
     private static SendMode GetSendMode(ClientRequest request) => request switch
@@ -192,13 +204,16 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <param name="request">The request.</param>
     /// <param name="mode">How the request is queued and sent.</param>
     /// <param name="timeout">The time limit, including retries.</param>
+    /// <param name="session">The session that the request is sent in, or is for.</param>
     /// <param name="caller">The actor that receives the response; null for this actor's own requests.</param>
     /// <param name="options">The caller's message; null for this actor's own requests.</param>
     private ClientCall Start(
-        IRaftRequest request, SendMode mode, TimeSpan timeout, IActorRef? caller, ClientRequest? options = null)
+        IRaftRequest request, SendMode mode, TimeSpan timeout, ClientSessionState session, IActorRef? caller = null,
+        ClientRequest? options = null)
     {
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout)
         {
+            Owner = session,
             Timeout = timeout,
             OnOverload = options?.OnOverload ?? default,
             Poll = options?.Poll,
@@ -214,7 +229,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         // The response to a poll must pass through this actor, which checks its source.
-        call.ReplyTo = new ResponseRef(Self, call, _clientPath, call.Poll is null ? caller as ResponseTask : null);
+        call.ReplyTo = new ResponseRef(Self, call, session.ClientPath, call.Poll is null ? caller as ResponseTask : null);
         Send(call);
         return call;
     }
@@ -322,7 +337,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 // The call may have timed out before the periodic check noticed that it was overdue, so mark the view as
                 // stale here.
                 _isViewSuspect |= call.IsAwaitingResponse;
-                Finish(call, GetFinalOverload(call) ?? (RaftFailure)call.CreateDeadlineFailure(RegistrationFailure));
+                Finish(call, GetFinalOverload(call) ?? (RaftFailure)call.CreateDeadlineFailure(call.Owner.RegistrationFailure));
             }
             else if (call.IsQueued || call.IsParked)
             {
@@ -400,13 +415,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         else if (failure is SessionLimitReached or Overloaded or EnqueueTimedOut or CommandOutOfOrder
             && call.Session is { } refused)
         {
-            _session.OnRefused(refused);
+            call.Owner.OnRefused(refused);
         }
 
         var retryAfter = call.OnFailure(failure, _settings, _random);
         if (failure is SessionExpired && call.Session is { } expired)
         {
-            OnSessionExpired(expired.SessionId);
+            OnSessionExpired(call.Owner, expired.SessionId);
             RestartOrFail(call);
         }
         else if (retryAfter is not { } delay)
@@ -461,24 +476,24 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         _calls.Remove(call);
-        _waitingForSession.Remove(call);
+        call.Owner.Waiting.Remove(call);
         _inFlight -= call.Mode == SendMode.Sessionless && !_queued.Remove(call) ? 1 : 0;
         call.ReplyTo!.Close();
         call.ReplyTo = null;
         if (call.Session is not null)
         {
-            _session.Remove(call);
+            call.Owner.Remove(call);
         }
 
         if (call.Session is not null && response is Applied or CommandFailed)
         {
             _lastAppliedAt = Now;
-            _session.SlowStart.OnCompleted(_lastAppliedAt);
+            call.Owner.SlowStart.OnCompleted(_lastAppliedAt);
         }
 
         if (response is SessionExpired expired)
         {
-            OnSessionExpired(expired.SessionId);
+            OnSessionExpired(call.Owner, expired.SessionId);
         }
 
         if (call.Caller is not null)
@@ -487,19 +502,17 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
         else if (response is SessionRegistered registered)
         {
-            OnRegistered(registered);
+            OnRegistered(call.Owner, registered);
         }
         else if (call.Request is RegisterSession)
         {
-            OnRegistrationFailed(response);
+            OnRegistrationFailed(call.Owner, response);
         }
     }
 
     private enum Tick
     {
         Due,
-        Register,
-        KeepAlive,
         Check,
         Refresh,
     }

@@ -65,6 +65,7 @@ internal sealed partial class RaftNode
 
         // Any earlier step may have created work.
         _forwarder.ResendIfLeaderChanged();
+        _state.UnrecordedTime.Observe(_state);
         RecordStopIfDeferred();
         RequestFlushIfDue();
         StopIfDrained();

@@ -79,7 +79,7 @@ internal static class HostApplication
         {
             if (node.Host.LockGroups.Contains(group))
             {
-                raft.AddGroup(group, static () => new Coordinator());
+                raft.AddGroup(group, static feed => new Coordinator(feed));
             }
             else
             {

@@ -27,7 +27,7 @@ public sealed class LayerTests
     [InlineData(
         "Raft.Actors",
         "Api Serialization Common Protocol Storage Transport StateMachine Replication Node Client Discovery Startup")]
-    [InlineData("Raft.Hosting", "Configuration Logging Health Dictionaries Entities (root)")]
+    [InlineData("Raft.Hosting", "Configuration Logging Health Dictionaries Elections Entities (root)")]
     public void Layer_depends_only_on_the_layers_before_it(string project, string order)
     {
         var layers = order.Split(' ').ToList();

@@ -190,8 +190,44 @@ public sealed class KeyExpiryTests
         Assert.False(Get(group).Exists);
     }
 
+    [Theory]
+    [InlineData(0.3)]
+    [InlineData(1.5)]
+    public void Time_runs_on_while_leaders_change_faster_than_they_record_it(double tenure)
+    {
+        var group = new RaftTestGroup(3, static () => new KeyValueStateMachine());
+        group.Apply(Put(Key, TimeSpan.FromMinutes(10)));
+        var start = group.Time;
+
+        for (var change = 0; change < 8; change++)
+        {
+            var leader = group.Leader;
+            group.Advance(TimeSpan.FromSeconds(tenure));
+            group.Kill(leader);
+            Assert.NotEqual(leader, group.Leader);
+            group.Start(leader);
+        }
+
+        var left = TimeSpan.FromMilliseconds(Get(group).TimeToLive!.Value);
+        var counted = TimeSpan.FromMinutes(10) - left;
+        Assert.InRange(counted / (group.Time - start), 0.85, 1.01);
+    }
+
     [Fact]
-    public void Time_without_a_leader_does_not_count()
+    public void Outage_of_running_servers_counts_only_for_as_long_as_an_election_may_take()
+    {
+        var group = new RaftTestGroup(3, static () => new KeyValueStateMachine());
+        group.Apply(Put(Key, TimeSpan.FromSeconds(20)));
+        group.Servers.ToList().ForEach(group.Isolate);
+
+        group.Advance(TimeSpan.FromMinutes(1));
+        group.Servers.ToList().ForEach(group.Reconnect);
+
+        Assert.InRange(Get(group).TimeToLive!.Value, 14_000, 20_000);
+    }
+
+    [Fact]
+    public void Time_in_which_all_servers_are_down_does_not_count()
     {
         var group = new RaftTestGroup(3, static () => new KeyValueStateMachine());
         group.Apply(Put(Key, TimeSpan.FromSeconds(20)));
@@ -200,7 +236,7 @@ public sealed class KeyExpiryTests
         group.Advance(TimeSpan.FromMinutes(1));
         group.Servers.ToList().ForEach(group.Start);
 
-        Assert.InRange(Get(group).TimeToLive!.Value, 19_000, 20_000);
+        Assert.InRange(Get(group).TimeToLive!.Value, 15_000, 20_000);
     }
 
     private static byte[] Put(byte[] key, TimeSpan timeToLive) => KeyValueCommandCodec.Encode(

@@ -59,7 +59,7 @@ public static class CollectionsExample
     // docs/guide/collections.md: end
     // docs/guide/collections.md: limit
     public static async Task<bool> MayTryAsync(IReplicatedDictionary<string, int> attempts, string user) =>
-        await attempts.AddOrUpdateAsync(user, 1, count => count + 1, TimeSpan.FromMinutes(1)) <= 3;
+        await attempts.IncrementAsync(user, 1, TimeSpan.FromMinutes(1)) <= 3;
 
     // docs/guide/collections.md: end
     public sealed class ShopOptions

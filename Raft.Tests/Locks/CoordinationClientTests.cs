@@ -222,6 +222,63 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.Empty((await client.InspectAsync("door")).Waiting);
     }
 
+    [Fact]
+    public async Task Released_permits_reach_the_waiters_in_order_without_time_passing()
+    {
+        await using var first = ClientOf(Connect(), "a");
+        await using var second = ClientOf(Connect(), "b");
+        var held = new Queue<HeldResource>();
+        held.Enqueue((await first.AcquireAsync("door", permits: 2))!);
+        held.Enqueue((await second.AcquireAsync("door", permits: 2))!);
+        var waiting = Enumerable.Range(0, 10)
+            .Select(number => (number % 2 == 0 ? first : second).AcquireAsync("door", Timeout.InfiniteTimeSpan, permits: 2))
+            .ToList();
+        var commands = Commands;
+
+        foreach (var (position, next) in waiting.Index())
+        {
+            await held.Dequeue().DisposeAsync();
+            held.Enqueue((await next.WaitAsync(TimeSpan.FromSeconds(30)))!);
+            Assert.DoesNotContain(waiting.Skip(position + 1), static later => later.IsCompleted);
+        }
+
+        Assert.Equal(commands + waiting.Count, Commands);
+        Assert.Equal(held.Select(static one => one.Token), (await first.InspectAsync("door")).Holders.Select(one => one.Token));
+    }
+
+    [Theory]
+    [InlineData(false, 1.1)]
+    [InlineData(true, 0.2)]
+    public async Task Waiter_without_notifications_gets_the_lock_later(bool isPreviousRelease, double seconds)
+    {
+        await using var first = ClientOf(Connect(), "a");
+        await using var second = ClientOf(new Connection(this) { LosesChanges = true, LacksChanges = isPreviousRelease }, "b");
+        var held = await first.AcquireAsync("door");
+        var waiting = second.AcquireAsync("door", Timeout.InfiniteTimeSpan);
+
+        await held!.DisposeAsync();
+        await AdvanceAsync(TimeSpan.FromSeconds(seconds));
+
+        Assert.True((await waiting.WaitAsync(TimeSpan.FromSeconds(30)))!.Token > held.Token);
+    }
+
+    [Fact]
+    public async Task Observer_sees_a_new_holder_and_its_value_without_time_passing()
+    {
+        await using var client = ClientOf(Connect(), "a");
+        await using var states = client.ObserveAsync("door").GetAsyncEnumerator();
+        Assert.True(await states.MoveNextAsync());
+
+        var next = states.MoveNextAsync().AsTask();
+        await using var held = await client.AcquireAsync("door");
+        Assert.True(await next.WaitAsync(TimeSpan.FromSeconds(30)));
+        next = states.MoveNextAsync().AsTask();
+        await held!.ProclaimAsync("here");
+
+        Assert.True(await next.WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.Equal("here", Assert.Single(states.Current.Holders).Value);
+    }
+
     /// <summary>
     /// A waiter whose process has died may even be granted the lock, and then holds it until its time to live expires.
     /// </summary>

@@ -10,10 +10,13 @@ namespace Raft.Tests.Locks;
 [Collection(NonParallelTests.Name)]
 public abstract class CoordinationTest
 {
-    private readonly Coordinator _coordinator = new();
+    private readonly ChangeFeed _feed = new(1 << 20);
+    private readonly Coordinator _coordinator;
     private readonly Lock _log = new();
     private readonly PoolActivity _pool = new();
     private long _index;
+
+    protected CoordinationTest() => _coordinator = new Coordinator(_feed);
 
     protected static CoordinationSettings Settings { get; } = new() { TimeToLive = TimeSpan.FromSeconds(10) };
 
@@ -78,6 +81,12 @@ public abstract class CoordinationTest
     {
         public bool IsDisconnected { get; set; }
 
+        /// <summary>Whether polls fail, as at a server of 0.3.0.</summary>
+        public bool LacksChanges { get; init; }
+
+        /// <summary>Whether polls end without their changes.</summary>
+        public bool LosesChanges { get; init; }
+
         public int ResponsesToLose { get; set; }
 
         /// <summary>Whether commands complete asynchronously, and releases more slowly, so that others overtake them.</summary>
@@ -116,8 +125,28 @@ public abstract class CoordinationTest
             lock (test._log)
             {
                 ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-                return CoordinationJson.ReadResource((byte[])test._coordinator.Query(query)!);
+                return CoordinationJson.ReadResource((byte[])test._coordinator.Query(query)!) with { Revision = test._index };
             }
+        }
+
+        public async Task<ImmutableArray<KeyChange>> PollAsync(
+            byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken)
+        {
+            if (IsDisconnected || LacksChanges)
+            {
+                throw NoResponse();
+            }
+
+            var end = Task.Delay(TimeSpan.FromSeconds(Math.Min(1, maxWait.TotalSeconds)), test.Time, cancellationToken);
+            var changes = new List<KeyChange>();
+            while (changes.Count == 0 && !end.IsCompleted)
+            {
+                test._feed.Take(after + 1, LosesChanges ? [byte.MaxValue] : key, int.MaxValue, changes, out var more, out _);
+                await (changes.Count == 0 ? Task.WhenAny(more, end) : Task.CompletedTask).ConfigureAwait(false);
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+            return IsDisconnected ? throw NoResponse() : [.. changes];
         }
 
         private async Task WaitForConnectionAsync(TimeSpan timeout, CancellationToken cancellationToken)

@@ -34,14 +34,12 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         await StartAsync(collector);
         await _group.EventuallyAsync(() =>
         {
-            // Every process attempts the nightly job, and only one performs it.
-            Assert.All(_group.Hosts, static host => Assert.Contains("Inventory of", host.Output, StringComparison.Ordinal));
-            Assert.Distinct(_group.Hosts.SelectMany(static host => host.Output.Split('\n'))
-                .Where(static line => line.EndsWith(" pieces", StringComparison.Ordinal)));
+            Assert.Single(_group.Hosts, static host => host.Output.Contains(" pieces", StringComparison.Ordinal));
             Assert.True(collector.HasMetric("raft.has_leader"));
             return Task.CompletedTask;
         });
 
+        await GuessCodesAsync();
         await UseTheToolAsync();
         await UseTheDashboardAsync();
         await _group.EventuallyAsync(() =>
@@ -82,6 +80,20 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
             () => Task.WhenAll(_group.Hosts.Select(host => _http.GetStringAsync($"{host.Options.Http}health"))),
             TimeSpan.FromMinutes(2));
     }
+
+    /// <summary>Each guess goes to the next process. A process that is still starting may count alone, so it retries.</summary>
+    private async Task GuessCodesAsync() => await _group.EventuallyAsync(async () =>
+    {
+        var order = Guid.NewGuid();
+        var statuses = new List<int>();
+        foreach (var host in _group.Hosts.Concat(_group.Hosts))
+        {
+            using var response = await _http.PostAsync($"{host.Options.Http}orders/{order}/pickup?code=0", null);
+            statuses.Add((int)response.StatusCode);
+        }
+
+        Assert.Equal([409, 409, 409, 429, 429, 429], statuses);
+    });
 
     private async Task UseTheToolAsync()
     {

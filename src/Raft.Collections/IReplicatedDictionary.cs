@@ -20,8 +20,8 @@ namespace Raft.Collections;
 /// <para>A write or transaction that would increase the usage beyond the quota (see <see cref="SetQuotaAsync"/>) changes
 /// nothing, and throws a <see cref="RaftRequestException"/> with the failure <see cref="QuotaExceeded"/>.</para>
 /// <para>A write with a time to live makes the key expire, and a write without one makes it permanent. Only
-/// <c>AddOrUpdateAsync</c> keeps a key's time. It counts while the group has a leader, and no wall clock affects it, so a key may
-/// expire late, but never early (docs/guide/collections.md, Keys that expire).</para>
+/// <c>AddOrUpdateAsync</c> and <c>IncrementAsync</c> keep a key's time. No wall clock affects it, and an outage of the group
+/// stops it, so a key may expire late, but never early (docs/guide/collections.md, Keys that expire).</para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -119,7 +119,8 @@ public interface IReplicatedDictionary<TKey, TValue>
         TKey key, TValue value, long version, TimeSpan timeToLive, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Gives an existing key a new time to live. Its value and its version stay the same, and watches report no change.
+    /// Gives an existing key a new time to live. Its value and its version stay the same, and watches report no change. It
+    /// does not wait behind this process's other writes, so await a write before you renew its key.
     /// </summary>
     /// <param name="key">The key to renew. If it is permanent, it begins to expire.</param>
     /// <param name="timeToLive">How long the key lives from now on, even if it had longer: from 1 ms to 3,650 days.</param>
@@ -253,7 +254,7 @@ public sealed record Versioned<TValue>(TValue Value, long Version)
 {
     /// <summary>
     /// The time that the key had left when the server read it; <see langword="null"/> for a permanent key, and for the result of
-    /// <c>GetAllAsync</c>. It is zero while the key waits to be deleted.
+    /// <c>GetAllAsync</c>.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 }

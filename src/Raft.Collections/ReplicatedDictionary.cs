@@ -17,7 +17,6 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     private readonly DictionaryFormat<TKey, TValue> _format;
     private readonly KeyValueClient _store;
     private readonly UpdateQueues _updates;
-    private readonly TimeSpan _timeout;
 
     /// <summary>
     /// Opens a dictionary without contacting the group. A dictionary that has never been written to is empty.
@@ -36,8 +35,10 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         _store = new KeyValueClient(client);
         _format = new DictionaryFormat<TKey, TValue>(name);
         _updates = UpdateQueues.Of(client);
-        _timeout = client.Settings.Timeout;
+        Client = client;
     }
+
+    internal RaftClient Client { get; }
 
     /// <summary>Whether the keys are those of a configuration, which cannot have two that differ only in case.</summary>
     internal bool HoldsSettings { get; init; }
@@ -91,8 +92,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     {
         var milliseconds = KeyValueCommand.ToMilliseconds(timeToLive);
         var renewal = KeyValueCommand.Renew(_format.WriteKey(key), milliseconds, KeyValueCondition.Of(ifVersion));
-        var result = await _store.ApplyAsync(KeyValueCommandCodec.Encode(renewal), cancellationToken).ConfigureAwait(false);
-        return result.Kind == KeyValueResultKind.Committed;
+        return (await _store.RenewAsync(renewal, cancellationToken).ConfigureAwait(false)).Kind == KeyValueResultKind.Committed;
     }
 
     /// <inheritdoc />
@@ -162,11 +162,16 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         return _store.ApplyAsync(KeyValueQuota.CreateRequest(quotaBytes), cancellationToken);
     }
 
+    /// <summary>Creates the command that increments a key.</summary>
+    internal KeyIncrement CreateIncrement(TKey key, long delta, TimeSpan? timeToLive) =>
+        new(_format.WriteKey(key), delta, timeToLive is { } time ? KeyValueCommand.ToMilliseconds(time) : 0);
+
     private async Task<TValue> AddOrUpdateAsync(
         TKey key, TValue added, Func<TValue, TValue> update, long addedTimeToLive, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(update);
         var started = Stopwatch.GetTimestamp();
+        var timeout = Client.Settings.Timeout;
         using var ticket = _updates.Join(_format.WriteKey(key));
         for (var conflicts = 0; ; conflicts++)
         {
@@ -193,11 +198,11 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         }
 
         TimeSpan Remaining(int conflicts) =>
-            _timeout - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } remaining ? remaining : throw TimedOut(conflicts);
+            timeout - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } remaining ? remaining : throw TimedOut(conflicts);
 
         RaftRequestException TimedOut(int conflicts) => new(new DeadlineExceeded(
             RaftOutcome.NotDone, conflicts,
-            $"other updates of the key kept this one waiting for {_timeout.TotalSeconds} s; check that the group has a leader, "
+            $"other updates of the key kept this one waiting for {timeout.TotalSeconds} s; check that the group has a leader, "
                 + "spread the updates over more keys, or raise the client's timeout"));
     }
 

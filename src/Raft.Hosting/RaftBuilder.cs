@@ -73,6 +73,9 @@ public sealed class RaftBuilder
 
     internal (string Group, CoordinationSettings? Settings)? Locks { get; set; }
 
+    /// <summary>Whether only an elected service has added the locks, so that <c>AddLocks</c> may still configure them.</summary>
+    internal bool AreLocksImplied { get; set; }
+
     /// <summary>
     /// Adds a group that replicates your state machine. Inject <see cref="IRaftGroup"/> or <see cref="RaftClient"/> with the
     /// name as the service key. No key is needed if there is only one group, or for the group named by <c>Raft:Group</c>. With

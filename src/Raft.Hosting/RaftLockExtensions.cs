@@ -1,6 +1,12 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Raft.Hosting;
+using Raft.Hosting.Elections;
 using Raft.Locks;
+using Raft.Locks.Messages;
 
 // Without a namespace, so that these members need no using directive, as when they belonged to their types.
 #pragma warning disable CA1050
@@ -25,15 +31,66 @@ public static class RaftLockExtensions
     public static RaftBuilder AddLocks(this RaftBuilder raft, string group = DefaultGroup, CoordinationSettings? settings = null)
     {
         ArgumentNullException.ThrowIfNull(raft);
+        if (raft.Locks is { } implied && raft.AreLocksImplied && implied.Group == group)
+        {
+            raft.Locks = (group, settings?.Validate());
+            raft.AreLocksImplied = false;
+            return raft;
+        }
+
         if (raft.Locks is { } existing)
         {
             throw new InvalidOperationException(
-                $"Locks were already added, in group '{existing.Group}'; call AddLocks only once.");
+                $"Locks were already added, in group '{existing.Group}'; call AddLocks only once"
+                + (raft.AreLocksImplied ? ", and before AddElectedService." : "."));
         }
 
-        raft.Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, static _ => new Coordinator(), isWatched: false), []);
+        raft.Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, static feed => new Coordinator(feed), isWatched: true), []);
         raft.Locks = (group, settings?.Validate());
         raft.Services?.AddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Locks);
+        return raft;
+    }
+
+    /// <summary>
+    /// Adds a background service that runs in one process at a time: the one that holds a lock (docs/guide/locks.md, Run a
+    /// service in one process). It calls <see cref="AddLocks"/> unless you do.
+    /// </summary>
+    /// <typeparam name="TService">The service. Each run gets a new instance, in a scope of its own.</typeparam>
+    /// <param name="raft">The builder.</param>
+    /// <param name="name">
+    /// The name of the lock, 1 to 256 characters. Keep it in later releases, or both would run the service during a deploy.
+    /// </param>
+    /// <exception cref="ArgumentException">The name is invalid, or another service has it.</exception>
+    /// <exception cref="InvalidOperationException">The builder was not created by <c>AddRaft</c>.</exception>
+    public static RaftBuilder AddElectedService<TService>(this RaftBuilder raft, string name)
+        where TService : class, IElectedService
+    {
+        ArgumentNullException.ThrowIfNull(raft);
+        ArgumentNullException.ThrowIfNull(name);
+        var services = raft.RequireServices(nameof(AddElectedService));
+        var maxLength = new CoordinationLimits().NameLength;
+        if (name.Length == 0 || name.Length > maxLength)
+        {
+            throw new ArgumentException($"The name has {name.Length} characters; use 1 to {maxLength}.", nameof(name));
+        }
+
+        if (services.Any(service => service.ServiceType == typeof(ElectedServiceRunner) && name.Equals(service.ServiceKey)))
+        {
+            throw new ArgumentException($"An elected service '{name}' was already added; pass another name.", nameof(name));
+        }
+
+        if (raft.Locks is null)
+        {
+            raft.AddLocks().AreLocksImplied = true;
+        }
+
+        services.TryAddTransient<TService>();
+        services.AddKeyedSingleton(name, (provider, _) => new ElectedServiceRunner(
+            name, typeof(TService), provider.GetRequiredService<CoordinationClient>(),
+            provider.GetRequiredService<IServiceScopeFactory>(), provider.GetRequiredService<ILogger<TService>>()));
+        services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<ElectedServiceRunner>(name));
+        services.AddHealthChecks().Add(new HealthCheckRegistration(
+            $"raft-service-{name}", provider => provider.GetRequiredKeyedService<ElectedServiceRunner>(name), null, null));
         return raft;
     }
 

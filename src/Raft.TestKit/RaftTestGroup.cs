@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine.Verifying;
+using Raft.Collections;
 using Raft.Settings;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
@@ -49,7 +50,7 @@ public sealed class RaftTestGroup
     /// <param name="factory">Creates the empty state machine of a server.</param>
     /// <exception cref="RaftConfigurationException">A type cannot be serialized, or the factory reuses an instance.</exception>
     public RaftTestGroup(int servers, Func<TypedStateMachine> factory)
-        : this(servers, factory, TypedStateMachine.CreateValidated(factory).MessageTypes, isWatched: true)
+        : this(servers, _ => factory(), TypedStateMachine.CreateValidated(factory).MessageTypes, isWatched: true)
     {
     }
 
@@ -61,32 +62,33 @@ public sealed class RaftTestGroup
     /// </param>
     /// <exception cref="RaftConfigurationException">A type cannot be serialized. The message gives the reason.</exception>
     public RaftTestGroup(int servers, Func<IStateMachine> factory, params IEnumerable<Type> types)
-        : this(servers, factory, types, isWatched: false)
+        : this(servers, _ => factory(), types, isWatched: false)
     {
     }
 
-    private RaftTestGroup(int servers, Func<IStateMachine> factory, IEnumerable<Type> types, bool isWatched)
+    private RaftTestGroup(int servers, Func<ChangeFeed?, IStateMachine> factory, IEnumerable<Type> types, bool isWatched)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
         _world = new SimulatedWorld(1, new Trace(false), types) { Logged = (incarnation, entry) => Log(incarnation, entry) };
-        _factory = factory;
+        _factory = () => factory(null);
         _runner = new TestRunner(_world);
         _outbox = new RecordedOutbox(_runner);
 
         // Retain no log entries behind a snapshot, so that a lagging server always has to install a snapshot if one was taken
         // in the meantime.
         var snapshots = new SnapshotSettings { TrailingEntries = 0 };
+        var feeds = new Dictionary<SimulatedServer, ChangeFeed?>();
         var plan = new GroupPlan
         {
             Servers = servers,
             Snapshots = snapshots,
             StateDirectory = () => StateDirectory,
-            NewFeed = _ => isWatched ? new ChangeFeed(new WatchSettings().MaxBytes) : null,
+            NewFeed = server => feeds[server] = isWatched ? new ChangeFeed(new WatchSettings().MaxBytes) : null,
             Outbox = _outbox.Target,
         };
-        var serial = new SerialExecution(failure => _violation ??= failure.ToMessage(factory()));
-        _group = new SimulatedGroup(_world, plan, _ => serial.Attach(factory()));
+        var serial = new SerialExecution(failure => _violation ??= failure.ToMessage(_factory()));
+        _group = new SimulatedGroup(_world, plan, server => serial.Attach(factory(feeds[server])));
         _idle = new IdleTime(
             _runner, () => _group.HasConverged ? _group.Leader : null,
             request => _group.Ask(_group.Leader!, request, static _ => { }));
@@ -133,6 +135,30 @@ public sealed class RaftTestGroup
 
     /// <summary>The servers' wall clock. It starts at 2026-01-01 00:00 UTC, and advances with virtual time.</summary>
     public DateTimeOffset UtcNow => SimulatedScheduler.Epoch + _world.TotalElapsed;
+
+    /// <summary>Creates a group that holds replicated dictionaries, and starts its servers.</summary>
+    /// <param name="servers">The number of servers, 1 to 9.</param>
+    public static RaftTestGroup ForDictionaries(int servers = 3) =>
+        new(servers, static feed => feed is null ? new KeyValueStateMachine() : new(feed), types: [], isWatched: true);
+
+    /// <summary>
+    /// Opens a dictionary in a group from <see cref="ForDictionaries"/>, as a new process would. Each call runs the group and
+    /// returns a completed task, and keys expire as <see cref="Advance"/> passes their time.
+    /// </summary>
+    /// <param name="name">The dictionary's name.</param>
+    /// <exception cref="InvalidOperationException">The group has another state machine.</exception>
+    public IReplicatedDictionary<TKey, TValue> GetDictionary<TKey, TValue>(string name)
+        where TKey : notnull
+        where TValue : notnull
+    {
+        if (_factory() is not KeyValueStateMachine)
+        {
+            throw new InvalidOperationException("This group holds no dictionaries; create one with ForDictionaries.");
+        }
+
+        var client = TestClientActor.CreateClient(_world, (request, timeout) => TryAsk(() => _group.Leader, request, timeout));
+        return new ReplicatedDictionary<TKey, TValue>(client, name);
+    }
 
     /// <summary>Replicates a command and returns the state machine's result.</summary>
     /// <param name="command">Raw bytes, or an object of a type passed to the constructor.</param>

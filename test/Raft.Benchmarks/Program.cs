@@ -1,6 +1,7 @@
 using Raft.Benchmarks.Availability;
 using Raft.Benchmarks.ColdStart;
 using Raft.Benchmarks.Compare;
+using Raft.Benchmarks.Coordination;
 using Raft.Benchmarks.Deploys;
 using Raft.Benchmarks.Effects;
 using Raft.Benchmarks.Endurance;
@@ -39,6 +40,7 @@ try
         ["flood", .. var options] => await FloodCommand.RunAsync(options),
         ["overload", .. var options] => await OverloadCommand.RunAsync(options),
         ["expiry", .. var options] => await ExpiryCommand.RunAsync(options),
+        ["coordination", .. var options] => await CoordinationCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
@@ -55,6 +57,8 @@ try
         ["postgres-tpcc-node", var connectionString] => await PostgresTpccNode.RunAsync(connectionString),
         ["application-node", var way, var file] => await ApplicationNode.RunAsync(way, file),
         ["hosted-node", .. var settings] => await HostedNode.RunAsync(settings),
+        ["coordination-node", .. var settings] => await CoordinationNode.RunRaftAsync(settings),
+        ["redis-node", var address] => await CoordinationNode.RunRedisAsync(address),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
@@ -101,8 +105,10 @@ static int Usage()
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]
           overload  spikes of commands whose handler takes 10 ms; exits with 1 if a target is missed; 3 minutes
                     [--kinds typed,low-level] [--factors 2,4,20] [--seconds S] [--clients 1|2|3]
-          expiry    the latency of other requests while many keys expire at once; exits with 1 above 100 ms
-                    [--keys N] [--servers N in this process] [--seconds S from the first write to the expiry]
+          expiry    many keys that expire at once, and then 15 s of keys with 1 s to live; exits with 1 if one is read a second
+                    late, or a write is refused [--keys N] [--servers N in this process] [--seconds S until the expiry]
+          coordination  a lock with 32 callers versus one, and a rate limit versus Redis, which must be installed; 3 minutes
+                    [--turns N] [--seconds S]
           longrun   millions of entries into a small state: memory and disk usage over time, and the final restart time
                     [--entries N] [--servers N]
           snapshot  a large key-value state: taking a snapshot under load, installing it on an empty follower, and

@@ -36,9 +36,8 @@ public readonly record struct Command(
     /// timeouts and expiry.
     /// </summary>
     /// <remarks>
-    /// Log time is the same on every replica and never decreases. It advances by the leaders' monotonic clocks and pauses
-    /// between leaders, so wall clock changes do not affect it. A leader change loses the time since the last entry, which
-    /// <c>raft.log-time-interval</c> limits while a timer is pending.
+    /// Log time is the same on every replica and never decreases. It advances by the leaders' monotonic clocks, so wall
+    /// clock changes do not affect it. It goes on across a change of leader, but counts at most 5 s of an outage.
     /// <para>Each group has its own log time. Restoring a backup raises it to the backup's, if that is higher.</para>
     /// </remarks>
     public long LogTime { get; init; }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Akka.Actor.Setup;
+using Akka.Event;
 
 namespace Raft.Actors.Common.Dispatch;
 
@@ -34,6 +35,10 @@ internal class ClientEnvironment
     /// <summary>Returns the top-level actor with a name in the process with an address.</summary>
     public virtual IActorRef Resolve(IActorRefProvider provider, string address, string name) =>
         provider.ResolveCurrent($"{address}/user/{name}");
+
+    /// <summary>Returns a logger of a client's actor system.</summary>
+    public virtual ILoggingAdapter GetLogger(IActorRef client, Type source) =>
+        Akka.Event.Logging.GetLogger(((IInternalActorRef)client).Provider.Settings.System, source);
 
     public TaskCompletionSource<object> NewResponse() =>
         new(IsSingleThreaded ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);

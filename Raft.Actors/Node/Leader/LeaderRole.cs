@@ -39,7 +39,8 @@ internal sealed partial class LeaderRole
 
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.
-        _state.Append(Admission.NewEntry(EntryKind.Noop, EncodedPayload.None));
+        var noop = Admission.NewEntry(EntryKind.Noop, EncodedPayload.None);
+        _state.Append(noop with { Timestamp = _leadership.FirstTimestamp });
         LimitCommitToDurable(_state.Journal.DurableIndex);
         Followers.Start();
         Clocks.Compare();

@@ -159,6 +159,9 @@ internal sealed class NodeState
     /// <summary>Whether the log has reached half of its size limit.</summary>
     public bool IsLogHalfFull => LimitedLogBytes >= Settings.Snapshots.EffectiveMaxLogBytes / 2;
 
+    /// <summary>The time since the log's last entry.</summary>
+    public UnrecordedTime UnrecordedTime { get; } = new();
+
     /// <summary>Limits the time that a timeout allows for one journal write. A slower disk counts as failed.</summary>
     public TimeSpan LimitWriteTime(TimeSpan time) => new(Math.Min(time.Ticks, Settings.Journal.StallTimeout.Ticks));
 

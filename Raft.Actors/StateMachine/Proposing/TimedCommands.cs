@@ -32,6 +32,9 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
     // The last applied entry, and the monotonic time at which it was applied.
     private (long Index, TimeSpan At) _applied;
 
+    // The last applied entry that began a term. The time before it reaches the log only with the next entry (LogClock).
+    private (long Term, long Index) _termStart;
+
     // The last proposal, until it has taken effect or the retry interval has passed. Nothing else is proposed meanwhile.
     private (Apply Command, long Due, bool WasOverdue)? _proposed;
 
@@ -66,6 +69,11 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         }
 
         replica.Metrics.TimerFailure = null;
+        if (_termStart.Index == state.LastApplied)
+        {
+            _termStart.Index = 0;
+            ProposeBarrier();
+        }
 
         // Log time advances only when an entry is applied, so the wait is measured from the last applied entry.
         Wait(IsWithinInterval(due) ? TimeSpan.FromMilliseconds(due - state.Sessions.Time) : replica.Settings.LogTimeInterval);
@@ -73,7 +81,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
     /// <summary>
     /// Proposes the timed commands that are due. If none is, proposes a barrier now and then to record the elapsed log time,
-    /// because a new leader continues from the last entry's log time.
+    /// because only a server that stays up can measure the time since the last entry.
     /// </summary>
     public void OnCommandDue()
     {
@@ -98,7 +106,7 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
             return;
         }
 
-        replica.Node.Tell(new CommandDue(new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero }), ActorRefs.Nobody);
+        ProposeBarrier();
         Wait(RetryInterval);
     }
 
@@ -134,6 +142,11 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
         if (_applied.Index != state.LastApplied)
         {
             _applied = (state.LastApplied, replica.Clock.HighResMonotonicClock);
+        }
+
+        if (_termStart.Term != state.LastAppliedTerm)
+        {
+            _termStart = (state.LastAppliedTerm, state.LastApplied);
         }
 
         if (_machine != state.Machine)
@@ -206,6 +219,9 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
 
         return true;
     }
+
+    private void ProposeBarrier() =>
+        replica.Node.Tell(new CommandDue(new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero }), ActorRefs.Nobody);
 
     private void Wait(TimeSpan time) => replica.Timers.StartSingleTimer(ReplicaTick.CommandDue, ReplicaTick.CommandDue, time);
 

@@ -95,6 +95,7 @@ public sealed class KnownServersTests
         {
             var poll = new ClientCall(1, new ReadChanges(1, default), SendMode.Immediate, null, default)
             {
+                Owner = new(ActorRefs.Nobody.Path),
                 Poll = new(round, 0, default),
             };
             return (watch, _servers.SelectServer(poll, default));
@@ -322,7 +323,8 @@ public sealed class KnownServersTests
         Assert.Equal(expected == 1, servers.SelectServer(Call(new Apply(new byte[1])), TimeSpan.FromHours(1)) is null);
     }
 
-    private static ClientCall Call(IRaftRequest request) => new(1, request, SendMode.Sessionless, null, TimeSpan.FromSeconds(1));
+    private static ClientCall Call(IRaftRequest request) =>
+        new(1, request, SendMode.Sessionless, null, TimeSpan.FromSeconds(1)) { Owner = new(ActorRefs.Nobody.Path) };
 
     private static PathOnlyActorRef At(string path) => new(ActorPath.Parse(path));
 

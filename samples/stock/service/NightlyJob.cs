@@ -1,44 +1,27 @@
 using Raft;
-using Raft.Locks;
+using Raft.Hosting;
 
 namespace Samples.Stock;
 
 /// <summary>
-/// Closes each day shortly after midnight (UTC). The lock ensures that only one process runs the job at a time. The warehouse
-/// stores the last closed day, so no day is closed twice, and a run missed while all servers were down happens after they
-/// restart.
+/// Closes each day shortly after midnight (UTC), in one process at a time. The warehouse stores the last closed day, so no day
+/// is closed twice, and a run that was missed while all servers were down happens after they restart.
 /// </summary>
-public sealed class NightlyJob(CoordinationClient locks, IRaftGroup stock, ILogger<NightlyJob> log)
-    : BackgroundService
+public sealed class NightlyJob(IRaftGroup stock, ILogger<NightlyJob> log) : IElectedService
 {
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    // The command is safe to repeat, so this job needs no fencing token. If it throws, the next candidate runs it.
+    public async Task RunAsync(long fencingToken, CancellationToken stoppingToken)
     {
-        var closed = DateOnly.MinValue;
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(5));
-        do
+        while (true)
         {
-            var yesterday = DateOnly.FromDateTime(DateTime.UtcNow).AddDays(-1);
-            if (closed < yesterday && await TryCloseAsync(yesterday, stoppingToken))
-            {
-                closed = yesterday;
-            }
-        }
-        while (await timer.WaitForNextTickAsync(stoppingToken));
-    }
-
-    private async Task<bool> TryCloseAsync(DateOnly day, CancellationToken stopping)
-    {
-        try
-        {
-            await using var held = await locks.AcquireAsync("nightly", Timeout.InfiniteTimeSpan, cancellationToken: stopping);
-            var receipt = await stock.ApplyAsync(new CloseDay(day), cancellationToken: stopping);
+            var today = DateTime.UtcNow.Date;
+            var day = DateOnly.FromDateTime(today).AddDays(-1);
+            var receipt = await stock.ApplyAsync(new CloseDay(day), cancellationToken: stoppingToken);
             log.LogInformation("Inventory of {Day:O}: {Result}", day, receipt.Refusal ?? $"{receipt.Count} pieces");
-            return true;
-        }
-        catch (RaftRequestException failure)
-        {
-            log.LogWarning("The inventory is tried again: {Reason}", failure.Message);
-            return false;
+            while (DateTime.UtcNow.Date == today)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(5), stoppingToken);
+            }
         }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     // may wait.
     private const long QueuePositionTtlMs = 10_000;
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> resolve)
     {
@@ -138,7 +138,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
             .AtMost(TimeSpan.FromMilliseconds(request.TimeToLive) / 2)
             .AtMost(settings.RequestTimeout / 2)
             .AtMost(TimeSpan.FromMilliseconds(QueuePositionTtlMs) / 2);
-        var queue = new WaitQueuePoller(group, TimeProvider.System, PollInterval);
+        var queue = new ResourceWatcher(group, TimeProvider.System, RetryInterval);
         while (true)
         {
             switch (await group.ApplyAsync(acquire, settings.RequestTimeout, aborted))
@@ -166,6 +166,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
                                 : "pass the parameter 'owner' to keep the queue position across retries"));
                     return false;
                 case Waiting waiting:
+                    // The next command starts the holder's time to live, and issues the token that it gets.
                     await queue.WaitForTurnAsync(name, claim, waiting, waitDeadline.Remaining, aborted);
                     break;
                 case var refused:
@@ -214,7 +215,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
             }
             catch (GatewayFailureException)
             {
-                await Task.Delay(PollInterval);
+                await Task.Delay(RetryInterval);
             }
         }
     }

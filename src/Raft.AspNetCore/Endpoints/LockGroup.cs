@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
@@ -25,9 +26,17 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
     public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-        return CoordinationJson.ReadResource(
-            ResultOrThrow(await gateway.ReadAsync(new Read(query), client, deadline, cancellationToken)));
+        var response = await gateway.ReadAsync(new Read(query), client, deadline, cancellationToken);
+        return CoordinationJson.ReadResource(ResultOrThrow(response)) with
+        {
+            Revision = ((GatewayResponse.Completed)response).Index,
+        };
     }
+
+    /// <inheritdoc />
+    public async Task<ImmutableArray<KeyChange>> PollAsync(
+        byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken) =>
+        (await gateway.PollLeaderAsync(after, key, maxWait, cancellationToken)).Changes;
 
     private static ReadOnlySpan<byte> ResultOrThrow(GatewayResponse response) => response is GatewayResponse.Completed completed
         ? completed.Result.Span

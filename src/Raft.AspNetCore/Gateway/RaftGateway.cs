@@ -12,7 +12,7 @@ namespace Raft.AspNetCore.Gateway;
 /// <summary>
 /// Submits requests from HTTP clients to the local node without retrying them, and reports their outcome. A follower forwards
 /// them to the leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only consistency checks
-/// use a client that tracks the leader.
+/// and the waiters of locks use a client that tracks the leader.
 /// </summary>
 internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
 {
@@ -78,6 +78,12 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     public Task<ConsistencyCheck> VerifyAsync(ServerId source, CancellationToken aborted) => _stopped.IsCompleted
         ? throw new RaftRequestException(Stopped)
         : _client.Value.VerifyReplicasAsync(source, cancellationToken: aborted);
+
+    /// <inheritdoc cref="RaftClient.PollLeaderAsync"/>
+    public Task<ChangesRead> PollLeaderAsync(long after, byte[] prefix, TimeSpan maxWait, CancellationToken aborted) =>
+        _stopped.IsCompleted
+            ? throw new RaftRequestException(Stopped)
+            : _client.Value.PollLeaderAsync(after, prefix, maxWait, aborted);
 
     /// <summary>Returns the local node's status, or the reason why it is unavailable.</summary>
     public async Task<(RaftStatus? Status, string? Reason)> StatusAsync(Deadline deadline, CancellationToken aborted)

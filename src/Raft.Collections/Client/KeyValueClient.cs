@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using System.Text;
+using Raft.Actors.Common.Logging;
 using Raft.Collections.StateMachine;
 
 namespace Raft.Collections.Client;
@@ -20,13 +22,34 @@ internal sealed class KeyValueClient(RaftClient client)
     public async Task<KeyValueResult> ApplyAsync(Apply request, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var applied = await client.RequestAsync<Applied>(request, null, cancellationToken).ConfigureAwait(false);
-        return KeyValueResult.Decode(BytesOf(applied.Result)) switch
+        return ResultOf(await client.RequestAsync<Applied>(request, null, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>Applies a renewal ahead of the client's other commands, and still only once.</summary>
+    public async Task<KeyValueResult> RenewAsync(KeyValueCommand renewal, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var request = new Apply(KeyValueCommandCodec.Encode(renewal));
+        var applied = await client.ApplyWithPolicyAsync(request, OverloadPolicy.Bypass, cancellationToken).ConfigureAwait(false);
+        return ResultOf(applied);
+    }
+
+    /// <summary>Applies an increment, whose result is the sum or that the sum is out of range.</summary>
+    public async Task<KeyValueResult> IncrementAsync(
+        KeyIncrement increment, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var applied = await client.RequestAsync<Applied>(new Apply(increment.Encode()), timeout, cancellationToken)
+            .ConfigureAwait(false);
+        return KeyValueResult.Decode(BytesOf(applied.Result))?.Kind switch
         {
-            null => throw UnexpectedResult(applied.Result, RaftOutcome.Unknown),
-            { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
-            { Refusal: { } exceeded } => throw new RaftRequestException(exceeded),
-            var result => result,
+            KeyValueResultKind.Malformed when increment.Key.Length <= KeyValueLimits.MaxKeyBytes =>
+                throw new RaftRequestException(new CommandNotSupported(
+                    "the group's leader runs a release of RaftAkka without increments; upgrade all its servers")),
+            KeyValueResultKind.NotANumber => throw new RaftRequestException(new InvalidRequest(
+                    "the key was not incremented, because its value is no 64-bit integer; set it to a number, or remove it"))
+                .WithKey(Encoding.UTF8.GetString(increment.Key.Span)),
+            _ => ResultOf(applied),
         };
     }
 
@@ -108,6 +131,14 @@ internal sealed class KeyValueClient(RaftClient client)
             return false;
         }
     }
+
+    private static KeyValueResult ResultOf(Applied applied) => KeyValueResult.Decode(BytesOf(applied.Result)) switch
+    {
+        null => throw UnexpectedResult(applied.Result, RaftOutcome.Unknown),
+        { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
+        { Refusal: { } exceeded } => throw new RaftRequestException(exceeded),
+        var result => result,
+    };
 
     private static ReadOnlyMemory<byte> BytesOf(object? result) =>
         result is ReadOnlyMemory<byte> bytes ? bytes : result as byte[];

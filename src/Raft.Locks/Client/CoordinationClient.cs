@@ -31,6 +31,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     private readonly Func<string> _newName;
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingReleases _releases = new();
+    private readonly ResourceWatcher _watcher;
 
     // Ensures that only one caller at a time starts a new incarnation.
     private readonly SemaphoreSlim _startLock = new(1);
@@ -53,6 +54,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         _settings = settings.Validate();
         _time = time;
         _newName = newName;
+        _watcher = new ResourceWatcher(group, time, settings.PollInterval);
     }
 
     internal TimeProvider Time => _time;
@@ -87,7 +89,6 @@ public sealed class CoordinationClient : IAsyncDisposable
         ArgumentException.ThrowIfNullOrEmpty(name);
         await _releases.WaitAsync(name).WaitAsync(cancellationToken).ConfigureAwait(false);
         var startedAt = _time.GetTimestamp();
-        var queue = new WaitQueuePoller(_group, _time, _settings.PollInterval);
         var incarnation = (OwnerIncarnation?)null;
         var claim = new LockClaim(name, 0);
         var isUnresolved = true;
@@ -108,6 +109,15 @@ public sealed class CoordinationClient : IAsyncDisposable
                     var acquire = new Acquire(
                         name, claim.Owner, claim.Ticket, remaining > TimeSpan.Zero, permits, incarnation.Number);
                     var result = await ApplyAsync(acquire, cancellationToken).ConfigureAwait(false);
+                    if (result is Waiting waiting && remaining > TimeSpan.Zero)
+                    {
+                        var token = await _watcher.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken)
+                            .ConfigureAwait(false);
+
+                        // Only the command finds out whether an owner that was not renewed meanwhile still exists.
+                        result = token is not null && !incarnation.IsExpired ? new Granted(token.Value) : result;
+                    }
+
                     switch (result)
                     {
                         case Granted granted:
@@ -129,9 +139,7 @@ public sealed class CoordinationClient : IAsyncDisposable
                             break;
                         case Waiting when remaining <= TimeSpan.Zero:
                             return null;
-                        case Waiting waiting:
-                            await queue.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken)
-                                .ConfigureAwait(false);
+                        case Waiting:
                             break;
                         default:
                             throw CoordinationException.From(result);
@@ -173,8 +181,8 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <param name="cancellationToken">Ends the stream.</param>
     /// <returns>An endless sequence of the resource's states.</returns>
     /// <remarks>
-    /// It polls every <see cref="CoordinationSettings.PollInterval"/>, so it can miss a short-lived holder. It yields nothing
-    /// while the group is unavailable.
+    /// It reads the resource after each change, so it can miss a short-lived holder. It yields nothing while the group is
+    /// unavailable.
     /// </remarks>
     public async IAsyncEnumerable<ResourceInfo> ObserveAsync(
         string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -182,14 +190,19 @@ public sealed class CoordinationClient : IAsyncDisposable
         ResourceInfo? previous = null;
         while (true)
         {
-            if (await TryInspectAsync(name, cancellationToken).ConfigureAwait(false) is { } current
-                && !(previous?.Holders.SequenceEqual(current.Holders) ?? false))
+            if (await TryInspectAsync(name, cancellationToken).ConfigureAwait(false) is not { } current)
+            {
+                await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
+                continue;
+            }
+
+            if (previous is null || !previous.Holders.SequenceEqual(current.Holders))
             {
                 previous = current;
                 yield return current;
             }
 
-            await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
+            await _watcher.WaitForHoldersAsync(name, current, cancellationToken).ConfigureAwait(false);
         }
     }
 

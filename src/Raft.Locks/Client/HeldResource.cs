@@ -8,7 +8,6 @@ public sealed class HeldResource : IAsyncDisposable
 {
     private readonly CoordinationClient _client;
     private readonly OwnerIncarnation _incarnation;
-    private readonly LockClaim _claim;
     private int _isReleased;
 
     internal HeldResource(CoordinationClient client, OwnerIncarnation incarnation, string name, LockClaim claim, long token)
@@ -16,7 +15,7 @@ public sealed class HeldResource : IAsyncDisposable
         _client = client;
         _incarnation = incarnation;
         Name = name;
-        _claim = claim;
+        Claim = claim;
         Token = token;
     }
 
@@ -42,6 +41,8 @@ public sealed class HeldResource : IAsyncDisposable
     /// </summary>
     public CancellationToken Lost => _incarnation.ExpiredToken;
 
+    internal LockClaim Claim { get; }
+
     /// <summary>
     /// Publishes a value with this permit, such as the address of the elected leader. Any client that inspects the resource
     /// can read it.
@@ -66,7 +67,7 @@ public sealed class HeldResource : IAsyncDisposable
         if (Interlocked.Exchange(ref _isReleased, 1) == 0)
         {
             // The caller may acquire the resource again without awaiting this call, and must not find its own old claim.
-            var release = _client.ReleaseAsync(_incarnation, Name, _claim);
+            var release = _client.ReleaseAsync(_incarnation, Name, Claim);
             _client.TrackRelease(Name, release);
             await release.ConfigureAwait(false);
         }

@@ -10,6 +10,10 @@ internal interface ICoordinationGroup
 
     /// <exception cref="RaftRequestException">The group did not respond.</exception>
     Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken);
+
+    /// <summary>Long-polls once for the changes of a key of <see cref="LockChanges"/> after a revision.</summary>
+    /// <exception cref="RaftRequestException">The server is unavailable, or lacks those changes, as 0.3.0 does.</exception>
+    Task<ImmutableArray<KeyChange>> PollAsync(byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken);
 }
 
 /// <summary>An <see cref="ICoordinationGroup"/> that sends its requests through a <see cref="RaftClient"/>.</summary>
@@ -33,8 +37,13 @@ internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
         var read = await client.ReadAsync(query, ReadConsistency.Linearizable, null, cancellationToken).ConfigureAwait(false);
-        return CoordinationJson.ReadResource(BytesOf(read.Result));
+        return CoordinationJson.ReadResource(BytesOf(read.Result)) with { Revision = read.Revision };
     }
+
+    /// <inheritdoc />
+    public async Task<ImmutableArray<KeyChange>> PollAsync(
+        byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken) =>
+        (await client.PollLeaderAsync(after, key, maxWait, cancellationToken).ConfigureAwait(false)).Changes;
 
     private static ReadOnlySpan<byte> BytesOf(object? result) => result switch
     {

@@ -13,7 +13,11 @@ internal sealed record Inspect(string Name) : CoordinationQuery;
 /// <summary>The holders and waiters of a lock, semaphore or election.</summary>
 /// <param name="Holders">The holders, ordered by fencing token; empty if the resource is free.</param>
 /// <param name="Waiting">The queued claims, in the order in which they will be granted.</param>
-public sealed record ResourceInfo(IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiting);
+public sealed record ResourceInfo(IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiting)
+{
+    /// <summary>The revision at which it was read.</summary>
+    internal long Revision { get; init; }
+}
 
 /// <summary>
 /// A <i>claim</i>: one request of an owner for a lock, a semaphore's permit or an election. It may wait in the queue, and then

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Locks.Messages;
 using Raft.Locks.StateMachine;
@@ -18,6 +19,10 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
     private static readonly byte[] ExpiryTick = CoordinationJson.Write(new KeepAlive(string.Empty));
 
     private readonly CoordinationLimits _limits;
+    private readonly ChangeFeed? _feed;
+
+    // The changes of the command that is being applied.
+    private readonly List<KeyChange> _changes = [];
     private OwnerTable _owners = new();
     private ImmutableSortedDictionary<string, Resource> _resources = CoordinationState.Empty.Resources;
     private ImmutableSortedDictionary<string, long> _counters = CoordinationState.Empty.Counters;
@@ -30,10 +35,9 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
     private CoordinationState _stateBeforeRestore = CoordinationState.Empty;
 
     /// <summary>Creates an empty coordinator. docs/guide/locks.md lists its limits.</summary>
-    public Coordinator()
-        : this(new CoordinationLimits())
-    {
-    }
+    /// <param name="feed">The feed that wakes the waiters. Without one, they notice a grant only when they next read.</param>
+    public Coordinator(ChangeFeed? feed = null)
+        : this(new CoordinationLimits()) => _feed = feed;
 
     internal Coordinator(CoordinationLimits limits) => _limits = limits;
 
@@ -66,7 +70,10 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
             EndOwner(expired, command.Revision);
         }
 
-        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Revision));
+        var result = Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Revision);
+        _feed?.AppliedTogether(command.Revision, CollectionsMarshal.AsSpan(_changes));
+        _changes.Clear();
+        return CoordinationJson.Write(result);
     }
 
     /// <summary>Runs a serialized <see cref="CoordinationQuery"/>.</summary>
@@ -454,8 +461,25 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
 
     private void Set(string name, Resource resource)
     {
+        RecordChanges(name, _resources.GetValueOrDefault(name), resource);
         _usedBytes += GrowthOf(name, resource);
         _resources = resource.IsFree ? _resources.Remove(name) : _resources.SetItem(name, resource);
+    }
+
+    private void RecordChanges(string name, Resource? before, Resource after)
+    {
+        if (_feed is null || before?.Holders.SequenceEqual(after.Holders) is true)
+        {
+            return;
+        }
+
+        _changes.Add(LockChanges.HoldersChanged(name));
+        if (before is { Waiters.IsEmpty: false })
+        {
+            // Tokens only rise, so the new holders are those after the last old one.
+            var granted = after.Holders.Where(holder => holder.Token > before.Holders[^1].Token);
+            _changes.AddRange(granted.Select(holder => LockChanges.Granted(name, holder)));
+        }
     }
 
     private long GrowthOf(string name, Resource changed) =>

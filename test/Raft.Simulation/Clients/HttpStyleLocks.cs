@@ -55,7 +55,7 @@ internal sealed class HttpStyleLocks(
     private async Task<AcquiredLock?> AcquireAsync(Acquire acquire, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = process.GetTimestamp();
-        var waitQueue = new WaitQueuePoller(group, process, settings.PollInterval);
+        var waitQueue = new ResourceWatcher(group, process, settings.PollInterval);
         while (true)
         {
             var sent = process.GetTimestamp();

@@ -77,6 +77,11 @@ internal sealed class LockGroup(
         return CoordinationJson.ReadResource(((ReadOnlyMemory<byte>)read.Result!).Span);
     }
 
+    /// <summary>Fails as a server of 0.3.0 does. The product simulation's lock groups have the notifications.</summary>
+    public Task<ImmutableArray<KeyChange>> PollAsync(
+        byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken) =>
+        throw new RaftRequestException(new InvalidRequest("this server's state machine does not publish changes"));
+
     /// <summary>
     /// Checks that a lock owner does not expire before its time to live has elapsed on the leaders' monotonic clocks,
     /// regardless of wall clocks.

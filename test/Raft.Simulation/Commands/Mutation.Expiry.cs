@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Commands;
 
-/// <summary>The bugs in keys that expire.</summary>
+/// <summary>The bugs in keys that expire, in increments, and in the hand-over of locks.</summary>
 internal sealed partial record Mutation
 {
     private const string KeyStore = "KeyValueStateMachine.cs";
@@ -20,6 +20,21 @@ internal sealed partial record Mutation
         ForExpiry("a watch misses the deletion", KeyStore,
             "ForEach(entry => Delete(entry, isExpired: true))", "ForEach(_keys.Remove)"),
         ForExpiry("a watch lacks the reason", KeyStore, "{ IsExpired = isExpired }", "{ IsExpired = false }"),
+        ForExpiry("a read finds an overdue key", KeyStore,
+            "level >= GroupLevel.ExactExpiry ? _clock.AdvanceTo(logTime).Now : null", "level < 0 ? logTime : null"),
+        ForExpiry("a condition finds an overdue key", KeyStore, "_keys.Find(key, _command.Now)", "_keys.Find(key, null)"),
+        ForExpiry("a copy keeps a key that expired between its pages", "KeyValueList.cs",
+            "query.After.IsEmpty ? time : query.Since ?? 0", "time"),
+        ForExpiry("an increment forgets the sum", KeyStore, "increment.AddTo(number)", "increment.AddTo(number % 8)"),
+        ForProduct("expiry: a new leader counts the time since the last entry twice", "Storage/Log/LogClock.cs",
+            "First + _unrecorded +", "First + (2 * _unrecorded) +") with { Needs = "dictionary" },
+        ForPackage("locks: a grant is not published", "Locks/StateMachine/Coordinator.cs",
+            "before is { Waiters.IsEmpty: false }", "before is { Waiters.IsDefault: true }") with { Needs = "locks" },
+        ForPackage("locks: a grant wakes every waiter", "Locks/Client/ResourceWatcher.cs",
+            "LockChanges.KeyOf(name, claim);", "LockChanges.KeyOf(name, claim)[..(2 + name.Length)];") with { Needs = "locks" },
+        ForPackage("locks: the last waiter goes first", "Locks/StateMachine/Resource.cs",
+            "holders.Add(new Holder(waiters[position], nextToken()));",
+            "waiters = [.. waiters.Reverse()]; holders.Add(new(waiters[position], nextToken()));") with { Needs = "locks" },
     ];
 
     private static Mutation ForExpiry(string name, string file, string original, string replacement) =>

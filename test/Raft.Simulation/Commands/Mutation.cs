@@ -75,7 +75,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("committed by half of the voters", "Api/Model/Quorum.cs", "values[(values.Length - 1) / 2]",
             "values[values.Length / 2]"),
         new("no no-op at the start of a term", "Node/Leader/LeaderRole.cs",
-            "        _state.Append(Admission.NewEntry(EntryKind.Noop, EncodedPayload.None));\n", string.Empty),
+            "        _state.Append(noop with { Timestamp = _leadership.FirstTimestamp });\n", string.Empty),
         new("match index advanced on send", "Replication/Progress.cs",
             "            NextIndex = lastIndex + 1;\n",
             "            NextIndex = lastIndex + 1;\n            MatchIndex = lastIndex;\n"),

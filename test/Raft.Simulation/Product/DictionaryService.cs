@@ -34,6 +34,7 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name) :
         _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => Connect(ClientSettings)));
         _expiring = new ExpiringKeys(this, _clients[1]);
         _expiring.Start();
+        new KeyCounter(this, [Connect(ClientSettings), Connect(ClientSettings)]).Start();
         Cluster.Spawn(async () =>
         {
             while (!await Cluster.TryAsync(WatchAsync(Keys[0])))

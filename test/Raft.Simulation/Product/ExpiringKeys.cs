@@ -1,3 +1,4 @@
+using Raft.Actors.Node.State;
 using Raft.Collections;
 using Raft.TestKit.World;
 
@@ -5,10 +6,12 @@ namespace Raft.Simulation.Product;
 
 /// <summary>
 /// Writes keys with a time to live, and checks them against a model that knows only true time: a key lives until the group has
-/// had a leader for that long since the last acknowledged write or renewal, and then stays gone.
+/// had a leader, or an election, for that long since the last acknowledged write or renewal, and then stays gone.
 /// </summary>
 internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
 {
+    private const int PairKeyLength = 33_000;
+
     private static readonly TimeSpan LongTimeToLive = TimeSpan.FromHours(3);
 
     // Log time counts in whole milliseconds, and a read's estimate adds another rounding.
@@ -17,9 +20,11 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
     private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, "expiry");
     private readonly ReplicatedDictionary<string, long> _codes = new(client, "codes");
     private readonly ReplicatedDictionary<string, long> _licenses = new(client, "licenses");
+    private readonly ReplicatedDictionary<string, long> _pairs = new(client, "pairs");
 
     // When the content of each backup was first seen, which is after it was taken.
     private readonly Dictionary<object, TimeSpan> _backupTimes = [];
+    private readonly HashSet<string> _written = [];
     private HashSet<string> _watched = [];
     private TimeSpan _leaderless;
     private TimeSpan? _leaderlessSince;
@@ -36,6 +41,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
     {
         Cluster.Spawn(MeasureLeaderlessTimeAsync);
         Cluster.Spawn(CheckLongLivedKeyAsync);
+        Cluster.Spawn(CheckPairsAsync);
         Cluster.Spawn(async () =>
         {
             while (!await Cluster.TryAsync(WatchAsync()))
@@ -64,6 +70,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
         var start = Cluster.Now;
         var validUntil = LedTime + timeToLive;
         var unsettled = UnsettledTime;
+        _written.Add(key);
         if (!await service.TryCallAsync(() => _codes.SetAsync(key, 0, timeToLive)))
         {
             return;
@@ -148,14 +155,77 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
         }
     }
 
+    /// <summary>
+    /// Writes two keys with one time, which are so large that two commands delete them. At the newest level they still disappear
+    /// together, for reads and for conditions.
+    /// </summary>
+    private async Task CheckPairsAsync()
+    {
+        var timeToLive = TimeSpan.FromSeconds(0.5);
+        while (!Cluster.IsHealed)
+        {
+            await Cluster.DelayAsync(TimeSpan.FromSeconds(_random.Pick(3, 15)));
+            var start = Cluster.Now;
+            var number = Cluster.NextNumber();
+            var first = $"{number}-1".PadRight(PairKeyLength);
+            var second = $"{number}-2".PadRight(PairKeyLength);
+            var leader = service.Group.Leader?.Node;
+            if (leader is not { } node || node.Configuration.Level < GroupLevel.ExactExpiry
+                || !await service.TryCallAsync(() => _pairs.TryCommitAsync(pair => pair
+                    .Set(first, 0, timeToLive: timeToLive).Set(second, 0, timeToLive: timeToLive))))
+            {
+                continue;
+            }
+
+            await Cluster.DelayAsync(start + timeToLive - Cluster.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero);
+            var isRead = _random.Chance(0.5);
+            var isGone = false;
+            for (var attempt = 0; attempt < 20 && !isGone; attempt++)
+            {
+                await service.TryCallAsync(async () => isGone = await (isRead ? ReadPairAsync() : RequirePairAsync()));
+            }
+
+            async Task<bool> ReadPairAsync()
+            {
+                var keys = (await _pairs.GetAllAsync()).Value;
+                return Judge(keys.ContainsKey(first), keys.ContainsKey(second));
+            }
+
+            // A session applies its commands in order, so the second is not earlier than the first.
+            async Task<bool> RequirePairAsync()
+            {
+                var isFirstAbsent = _pairs.TryCommitAsync(pair => pair.Require(first, 0));
+                var isSecondAbsent = _pairs.TryCommitAsync(pair => pair.Require(second, 0));
+                await Task.WhenAll(isFirstAbsent, isSecondAbsent);
+                return await isFirstAbsent && Judge(hasFirst: false, !await isSecondAbsent);
+            }
+
+            bool Judge(bool hasFirst, bool hasSecond)
+            {
+                // The leader's level may not have been committed.
+                var isExact = service.Group.Replicas.All(static one => one.Node?.Configuration.Level >= GroupLevel.ExactExpiry);
+                if (hasFirst != hasSecond && isExact && !IsRewoundSince(start))
+                {
+                    Cluster.Report($"a key outlived its time; one of pair {number} is absent, and the other is not");
+                }
+
+                return !hasFirst;
+            }
+        }
+    }
+
     /// <summary>Follows the keys. Nobody removes one, so each removal is an expiry.</summary>
     private async Task WatchAsync()
     {
         var all = await _codes.GetAllAsync();
         _watched = [.. all.Value.Keys];
+
+        // The read leaves out an overdue key, whose deletion follows.
+        var mayBeOverdue = _written.Except(_watched).ToHashSet();
         await foreach (var change in _codes.WatchAfterAsync(all.Version))
         {
-            var isNews = change.IsRemoved ? _watched.Remove(change.Key) : _watched.Add(change.Key);
+            var wasOverdue = mayBeOverdue.Remove(change.Key);
+            var isNews = change.IsRemoved ? _watched.Remove(change.Key) || wasOverdue : _watched.Add(change.Key);
             if (!isNews || change.IsExpired != change.IsRemoved)
             {
                 Cluster.Report($"a watch reports an expiry wrongly; {change}");
@@ -165,6 +235,8 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
 
     private async Task MeasureLeaderlessTimeAsync()
     {
+        // The next leader counts some seconds of an outage, from the last message of the previous one, which may have been slow.
+        var outageStart = Cluster.Now;
         while (!Cluster.IsHealed)
         {
             var start = Cluster.Now;
@@ -172,7 +244,11 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
             _leaderlessSince = before is null ? null : start;
             await Cluster.PauseAsync();
             _leaderlessSince = null;
-            if (before is not null && before == FindLeaderlessState())
+            if (before is null || before != FindLeaderlessState())
+            {
+                outageStart = Cluster.Now;
+            }
+            else if (start - outageStart > 2 * UnrecordedTime.MaxWithoutLeader)
             {
                 _leaderless += Cluster.Now - start;
             }

@@ -21,11 +21,18 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
     // A request whose outcome is unknown may still succeed much later, so this never goes back.
     private bool _isRequested;
 
+    /// <summary>Whether the application may send commands that raise the level.</summary>
+    public bool MayUseNewCommands => !cluster.Plan.IsUpgraded || _isRequested;
+
     private bool IsRaised => _levels.ContainsValue(GroupLevel.Newest);
 
     /// <summary>Returns the level that a server supports from its next start on.</summary>
     public int LevelOf(ServerId server) =>
         _installed.GetValueOrDefault(server, cluster.Plan.IsUpgraded ? Previous : GroupLevel.Newest);
+
+    /// <summary>Returns whether a server of a group has had the newest level, even if it was not committed.</summary>
+    public bool HasSeenNewest(ReplicaGroup group) =>
+        !cluster.Plan.IsUpgraded || _levels.GetValueOrDefault(group) == GroupLevel.Newest;
 
     /// <summary>Sometimes lets the groups begin in the middle of a deploy, when one voter has yet to be upgraded.</summary>
     public void DrawFirstReleases()
@@ -179,6 +186,13 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
     private async Task RequestAsync(StepRun run)
     {
         var service = run.Pick(cluster.Services)!;
+        if (service is DictionaryService && run.Random.Chance(0.7))
+        {
+            // From now on, its counter is incremented.
+            _isRequested = true;
+            return;
+        }
+
         if (service is not LedgerService || run.Random.Chance(0.3))
         {
             await cluster.TryAsync(FinishAsync(service));

@@ -15,24 +15,24 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
     private readonly List<IssuedNumbers> _tokens = [];
     private readonly List<(int Caller, HeldResource Resource, TimeSpan RequestedAt)> _held = [];
     private readonly TimeSpan[] _acquiredAt = new TimeSpan[Locks];
+    private LockRelay? _relay;
 
-    public override string? FindStalled(TimeSpan since) =>
-        _acquiredAt.Min() < since ? "a lock that nobody holds cannot be acquired" : base.FindStalled(since);
+    public override string? FindStalled(TimeSpan since) => _acquiredAt.Min() < since
+        ? "a lock that nobody holds cannot be acquired"
+        : _relay!.FindStalled() ?? base.FindStalled(since);
 
-    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new Coordinator();
+    // The previous release publishes nothing, so its servers lose every notification.
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) =>
+        new Coordinator(replica is not null && Cluster.Library.LevelOf(replica.Id) < GroupLevel.Newest ? null : feed);
 
     protected override void StartClients()
     {
         _tokens.AddRange(Enumerable.Range(0, Locks).Select(_ => new IssuedNumbers(Cluster, "fencing token")));
-        for (var caller = 0; caller < Callers; caller++)
-        {
-            var group = new CoordinationGroup(Connect(ClientSettings));
-            _clients.Add(new CoordinationClient(
-                group, new() { TimeToLive = TimeToLive }, Cluster.Time, () => $"owner-{Cluster.NextNumber()}"));
-        }
-
+        _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => StartOwner()));
         var abandoning = new CoordinationGroup(Connect(ClientSettings));
         Cluster.Spawn(() => AbandonRepeatedlyAsync(abandoning));
+        _relay = new LockRelay(this, StartOwner(), [StartOwner(), StartOwner()]);
+        _relay.Start();
     }
 
     protected override async Task<bool> CallAsync(int caller)
@@ -60,6 +60,10 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
     protected override object QueryOf(KeyHistory key) => throw new NotSupportedException("locks have no keys");
 
     protected override long[] Decode(object result) => throw new NotSupportedException("locks have no keys");
+
+    private CoordinationClient StartOwner() => new(
+        new CoordinationGroup(Connect(ClientSettings)), new() { TimeToLive = TimeToLive }, Cluster.Time,
+        () => $"owner-{Cluster.NextNumber()}");
 
     private async Task AbandonRepeatedlyAsync(CoordinationGroup group)
     {

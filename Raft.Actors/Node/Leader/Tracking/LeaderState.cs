@@ -29,7 +29,8 @@ internal sealed class LeaderState
         StartedAt = state.Now;
         var log = state.Log;
         var lastTimestamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
-        _clock = new LogClock(wallClock, Math.Max(lastTimestamp, snapshotTimestamp), state.Now + state.SkippedTime());
+        var unrecorded = state.UnrecordedTime.Measure(state);
+        _clock = new LogClock(wallClock, Math.Max(lastTimestamp, snapshotTimestamp), state.Now + state.SkippedTime(), unrecorded);
         Commitment = new Commitment(state.Configuration.Voters, log.LastIndex + 1, state.CommitIndex);
         Lease = new LeaderLease(state.Self, state.Now);
     }
@@ -67,6 +68,9 @@ internal sealed class LeaderState
     /// <summary>The time since a majority last acknowledged a heartbeat or further entries.</summary>
     public TimeSpan TimeSinceQuorumActivity =>
         _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now, countsProgress: true);
+
+    /// <inheritdoc cref="LogClock.First"/>
+    public long FirstTimestamp => _clock.First;
 
     /// <summary>The timestamp for an entry that is appended now.</summary>
     public long Timestamp => _clock.Stamp(_state.Now + _state.SkippedTime());

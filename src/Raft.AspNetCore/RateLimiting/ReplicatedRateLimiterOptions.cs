@@ -1,0 +1,20 @@
+namespace Raft.Collections;
+
+/// <summary>The limit of a <see cref="ReplicatedRateLimiter"/>, and its behavior in an outage. Immutable.</summary>
+public sealed record ReplicatedRateLimiterOptions
+{
+    /// <summary>The number of permits in one window, for all processes together. At least 1.</summary>
+    public required int PermitLimit { get; init; }
+
+    /// <summary>The length of a window, which begins with its first permit: from 1 ms to 3,650 days.</summary>
+    public required TimeSpan Window { get; init; }
+
+    /// <summary>How long a request waits for the group before that counts as an outage. 1 second by default.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Whether every request is refused during an outage. By default, each process then counts alone, so that three processes
+    /// admit up to three times the limit.
+    /// </summary>
+    public bool RefusesDuringOutage { get; init; }
+}
