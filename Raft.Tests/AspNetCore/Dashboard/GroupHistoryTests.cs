@@ -28,9 +28,32 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
         var times = new CommandTimes(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(9));
         var leading = HttpApiFixture.Status with { Role = RaftRole.Leader, CommandTimes = times };
         var history = (GroupHistory.Empty with { Leader = leading }).Record(StartTime);
-        history = history with { Leader = leading with { CommitIndex = leading.CommitIndex + 1 } };
-        history = history.Record(StartTime).Record(StartTime);
+        history = history with { Leader = leading with { CommitIndex = 100, LastLogIndex = 100 } };
+        history = history.Record(StartTime.AddSeconds(5)).Record(StartTime.AddSeconds(10));
         Assert.Equal([null, times, null], history.Samples.Select(static moment => moment.Times));
+    }
+
+    [Fact]
+    public void Traffic_counts_only_entries_that_one_leader_appended_and_committed_between_two_samples()
+    {
+        RaftStatus?[] leaders =
+        [
+            null,
+            Leading(term: 2, committed: 0, last: 9000),
+            Leading(term: 2, committed: 9000, last: 9000),
+            Leading(term: 2, committed: 9050, last: 9060),
+            null,
+            Leading(term: 2, committed: 20_000, last: 20_000),
+            Leading(term: 3, committed: 20_001, last: 20_001),
+        ];
+
+        var history = leaders.Index().Aggregate(GroupHistory.Empty, static (recorded, leader) =>
+            (recorded with { Leader = leader.Item }).Record(StartTime + (leader.Index * GroupHistory.Interval)));
+
+        Assert.Equal([null, null, 0, 10, null, null, null], history.Samples.Select(static sample => sample.EntriesPerSecond));
+
+        static RaftStatus Leading(long term, long committed, long last) =>
+            HttpApiFixture.Status with { Role = RaftRole.Leader, Term = term, CommitIndex = committed, LastLogIndex = last };
     }
 
     [Fact]

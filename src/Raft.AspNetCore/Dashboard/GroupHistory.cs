@@ -9,7 +9,14 @@ namespace Raft.AspNetCore.Dashboard;
 /// <param name="Term">The current term.</param>
 /// <param name="Leader">The leader's id, or null if no leader was known.</param>
 /// <param name="Times">The command latencies, or null if there were no commands since the previous sample.</param>
-internal sealed record GroupSample(DateTimeOffset Time, long CommitIndex, long Term, string? Leader, CommandTimes? Times);
+internal sealed record GroupSample(DateTimeOffset Time, long CommitIndex, long Term, string? Leader, CommandTimes? Times)
+{
+    /// <summary>The index of the leader's last entry.</summary>
+    public long LastLogIndex { get; init; }
+
+    /// <summary>The rate of commits since the previous sample; null unless one leader reported both in one term.</summary>
+    public double? EntriesPerSecond { get; init; }
+}
 
 /// <summary>An event shown on the dashboard.</summary>
 /// <param name="Time">When this server observed the event.</param>
@@ -39,8 +46,21 @@ internal sealed record GroupHistory(
         var (commitIndex, term) = Leader is { } leader
             ? (leader.CommitIndex, leader.Term)
             : (Own?.CommitIndex ?? 0, Own?.Term ?? 0);
-        var hasAdvanced = !Samples.IsEmpty && commitIndex > Samples[^1].CommitIndex;
-        var sample = new GroupSample(now, commitIndex, term, Leader?.ServerId.Value, hasAdvanced ? Leader?.CommandTimes : null);
+        var sample = new GroupSample(now, commitIndex, term, Leader?.ServerId.Value, Times: null)
+        {
+            LastLogIndex = Leader?.LastLogIndex ?? 0,
+        };
+        if (Leader is not null && Samples is [.., { Leader: not null } previous] && previous.Term == term && now > previous.Time)
+        {
+            // After a restart, the commit index jumps over the whole log, but the log does not grow.
+            var entries = Math.Max(0, Math.Min(commitIndex - previous.CommitIndex, sample.LastLogIndex - previous.LastLogIndex));
+            sample = sample with
+            {
+                EntriesPerSecond = entries / (now - previous.Time).TotalSeconds,
+                Times = entries > 0 ? Leader.CommandTimes : null,
+            };
+        }
+
         return this with { Samples = (Samples.Count < MaxSamples ? Samples : Samples.RemoveAt(0)).Add(sample) };
     }
 
