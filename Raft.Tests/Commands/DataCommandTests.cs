@@ -181,6 +181,35 @@ public sealed class DataCommandTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public async Task Listed_drop_changes_only_the_listed_timers_that_pass_the_filter_and_names_the_others()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var app = await StartAsync(directory, "shop");
+        await ApplyAsync(new Plan("a/1", Days: 1), new Plan("a/2", Days: 1), new Plan("b/1", Days: 1));
+        using var http = new HttpClient();
+
+        foreach (var invalid in (string[])["", "null", "[null]", "[1]", "{}", JsonSerializer.Serialize(new string[1001])])
+        {
+            Assert.Contains("must be a JSON array", (string?)(await DropAsync("all=true", invalid))["error"], Ordinal);
+        }
+
+        Assert.Contains("leave out 'id'", (string?)(await DropAsync("id=a/2", "[]"))["error"], Ordinal);
+        Assert.Equal(0, (int)(await DropAsync("all=true", "[]"))["changed"]!);
+        var dropped = await DropAsync("prefix=a/", """["a/1", "a/1", "a/9", "b/1"]""");
+
+        Assert.Equal(1, (int)dropped["changed"]!);
+        Assert.Equal(["a/9", "b/1"], dropped["missing"]!.AsArray().GetValues<string>());
+        Assert.Equal(["a/2", "b/1"], (await ListAsync("timer list"))["next"]!.AsArray().Select(static one => $"{one!["id"]}"));
+
+        async Task<JsonNode> DropAsync(string filter, string ids)
+        {
+            using var body = new StringContent(ids);
+            using var response = await http.PostAsync($"{_environment["RAFT_URL"]}/timers/drop?listed=true&{filter}", body);
+            return JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+        }
+    }
+
+    [Fact]
     public async Task Release_is_checked_against_a_backup()
     {
         using var directory = new TemporaryDirectory();

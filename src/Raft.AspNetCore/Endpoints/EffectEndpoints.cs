@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -11,6 +12,8 @@ namespace Raft.AspNetCore.Endpoints;
 /// </summary>
 internal sealed partial class EffectEndpoints(DataSubject subject)
 {
+    private const int MaxLookupsInFlight = 32;
+
     private static readonly string Done = JsonResponse.Text(RaftOutcome.Done);
 
     private bool IsOutbox => subject == DataSubject.Outbox;
@@ -34,10 +37,47 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
     private static ILogger LoggerOf(DataRequest request) =>
         request.Context.RequestServices.GetRequiredService<ILogger<EffectEndpoints>>();
 
+    private static async Task<string[]> ReadIdsAsync(DataRequest request)
+    {
+        var expected = $"with 'listed', the body must be a JSON array of at most {DataQuery.MaxLimit} IDs or names";
+        try
+        {
+            var body = request.Context.Request.Body;
+            var ids = await JsonSerializer.DeserializeAsync<string?[]>(body, cancellationToken: request.Aborted);
+            return ids is { Length: <= DataQuery.MaxLimit } && !ids.Contains(null)
+                ? [.. ids.OfType<string>().Distinct()]
+                : throw DataRequest.Invalid(expected);
+        }
+        catch (JsonException malformed)
+        {
+            throw DataRequest.Invalid($"{expected}: {malformed.Message}");
+        }
+    }
+
+    /// <summary>Finds those of the IDs that are still pending, and that still pass the query's filters.</summary>
+    private static async Task<DataPage<EffectView>> FindListedAsync(DataRequest request, DataQuery query, string[] ids)
+    {
+        if (query is not { Id: null, After: null })
+        {
+            throw DataRequest.Invalid("'listed' takes the IDs from the body, so leave out 'id' and 'cursor'");
+        }
+
+        var found = new List<EffectView>();
+        var selected = ids.Where(id => id.StartsWith(query.Prefix ?? string.Empty, StringComparison.Ordinal));
+        foreach (var batch in selected.Chunk(MaxLookupsInFlight))
+        {
+            var pages = await Task.WhenAll(
+                batch.Select(id => request.OnlyGroup.ReadAsync<EffectView>(query with { Id = id }, request.Aborted)));
+            found.AddRange(pages.SelectMany(static page => page.Items));
+        }
+
+        return new DataPage<EffectView>(found, Next: null);
+    }
+
     private void MapAt(IEndpointRouteBuilder routes, string path, string filter, Func<HttpContext, DataRequest> resolve)
     {
         string[] listing = ["id", "parked", "type", filter, "limit", "cursor"];
-        string[] changing = [.. listing, "all", "dry-run"];
+        string[] changing = [.. listing, "all", "listed", "dry-run"];
         routes.MapGet(path, context => resolve(context).RespondAsync(ListAsync, listing));
         routes.MapPost($"{path}/retry", context => resolve(context).RespondAsync(RetryAsync, changing));
         routes.MapPost($"{path}/drop", context => resolve(context).RespondAsync(DropAsync, changing));
@@ -107,15 +147,21 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
     private async Task<object> ChangeAsync(DataRequest request, EffectAction action)
     {
         var query = request.ToQuery(subject) with { OmitsBodies = true };
-        if (query is { Id: null, IsParked: false, Type: null, OrderingKey: null, Prefix: null or "" } && !request.HasFlag("all"))
+        var listed = request.HasFlag("listed") ? await ReadIdsAsync(request) : null;
+        var hasFilter = query is not { Id: null, IsParked: false, Type: null, OrderingKey: null, Prefix: null or "" };
+        if (!hasFilter && listed is null && !request.HasFlag("all"))
         {
             throw DataRequest.Invalid("nothing is selected; give an ID or name, a filter such as --parked, or --all");
         }
 
-        var (group, page) = query.Id is null
-            ? (request.OnlyGroup, await request.OnlyGroup.ReadAsync<EffectView>(query, request.Aborted))
-            : await FindOneAsync(request, query);
-        var targets = request.HasFlag("dry-run")
+        var (group, page) = (listed, query.Id) switch
+        {
+            (not null, _) => (request.OnlyGroup, await FindListedAsync(request, query, listed)),
+            (_, not null) => await FindOneAsync(request, query),
+            _ => (request.OnlyGroup, await request.OnlyGroup.ReadAsync<EffectView>(query, request.Aborted)),
+        };
+        var isDryRun = request.HasFlag("dry-run");
+        var targets = isDryRun
             ? []
             : page.Items.FindAll(effect => action == EffectAction.Remove || effect.LastError is not null);
         if (action == EffectAction.Remove && targets.Count > 0)
@@ -126,8 +172,17 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         }
 
         var changed = await group.ChangeAsync(targets, action, query, request.Aborted);
-        var cursor = DataRequest.Format(page.Next);
-        return new { Outcome = Done, Group = group.Name, Matched = page.Items.Count, Changed = changed, Cursor = cursor };
+        var matched = page.Items.ConvertAll(static effect => effect.Id);
+        return new
+        {
+            Outcome = Done,
+            Group = group.Name,
+            Matched = matched.Count,
+            Changed = changed,
+            Ids = isDryRun ? matched : null,
+            Missing = listed?.Except(matched),
+            Cursor = DataRequest.Format(page.Next),
+        };
     }
 
     /// <summary>Finds a timer or message by its ID, unless the operator could mean another one.</summary>
