@@ -33,6 +33,29 @@ public sealed class CoordinatorTests
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "c", 1)));
     }
 
+    [Fact]
+    public void List_pages_through_a_prefix_and_counts_the_waiters_that_it_leaves_out()
+    {
+        string[] owners = [.. Enumerable.Range(10, 30).Select(static number => $"owner {number}")];
+        EnterAll(owners);
+        foreach (var (ticket, name) in ((string[])["other", "job/c", "job/a", "job/b"]).Index())
+        {
+            Array.ForEach(owners, owner => Send(new Acquire(name, owner, ticket + 1, IsWaiting: true)));
+        }
+
+        var first = List(new ListResources("job/", Limit: 2));
+        var second = List(new ListResources("job/", Limit: 2, After: "job/b"));
+
+        Assert.Equal(["job/a", "job/b", "job/c"], first.Resources.Concat(second.Resources).Select(static one => one.Name));
+        Assert.Equal((true, false), (first.HasMore, second.HasMore));
+        Assert.Equal((1, 29), (first.Resources[0].HolderCount, first.Resources[0].WaiterCount));
+        Assert.Equal(owners[1..21], first.Resources[0].First.Waiting.Select(static claim => claim.Owner));
+
+        ResourcePage List(ListResources query) => JsonSerializer.Deserialize(
+            (byte[])_coordinator.Query(new ReadOnlyMemory<byte>(CoordinationJson.Write(query)))!,
+            CoordinationJson.Default.ResourcePage)!;
+    }
+
     /// <summary>
     /// Simulates a group that was lost, along with the locks granted after its last backup, and was bootstrapped again from
     /// that backup.

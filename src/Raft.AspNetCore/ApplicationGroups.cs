@@ -9,6 +9,7 @@ using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 using Raft.Backups.Stores;
+using Raft.Collections;
 using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Locks;
@@ -147,11 +148,26 @@ internal sealed class ApplicationGroups
         ? new(_keyGroups.Value, context.Request.RouteValues[Parameter] as string)
         : throw Starting();
 
+    public LockEndpoints LocksOf(HttpContext context) => LockGroupOf(context).Locks;
+
+    public LockListEndpoint LockListOf(HttpContext context) => new(LockGroupOf(context).Gateway, _settings);
+
+    /// <summary>Names the kind of data that a server holds, which decides the endpoints that can show it.</summary>
+    public string KindOf(StartedServer server) => server.StateMachineType() switch
+    {
+        null => "starting",
+        _ when RuntimeOf(_services)?.Builder.FindGroup(server.Settings.Group) is { InspectEntities: not null } => "entities",
+        var type when type == typeof(KeyValueStateMachine) => "keys",
+        var type when type == typeof(Coordinator) => "locks",
+        var type when type.IsAssignableTo(typeof(TypedStateMachine)) => "tables",
+        _ => "custom",
+    };
+
     /// <summary>
-    /// Returns the lock endpoints of the requested group, or of the only lock group. Lock commands must never reach another
-    /// state machine, because an exception there would halt its group.
+    /// Returns the requested group, or the only lock group. Lock commands must never reach another state machine, because an
+    /// exception there would halt its group.
     /// </summary>
-    public LockEndpoints LocksOf(HttpContext context)
+    private Group LockGroupOf(HttpContext context)
     {
         var candidates = context.Request.RouteValues.ContainsKey(Parameter) ? [GroupOf(context)] : All;
         if (candidates.Any(static group => group.Server.StateMachineType() is null))
@@ -161,7 +177,7 @@ internal sealed class ApplicationGroups
 
         return candidates.RemoveAll(static group => !group.HasLocks) switch
         {
-            [var only] => only.Locks,
+            [var only] => only,
             [] => throw NotFound("no lock group was found here; register one with AddLocks"),
             _ => throw NotFound("there are several lock groups; select one, as in groups/NAME/locks/…"),
         };

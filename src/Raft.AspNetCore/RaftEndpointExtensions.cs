@@ -65,6 +65,7 @@ public static class RaftEndpointExtensions
         {
             GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
+            LockListEndpoint.Map(groupRoutes, groups.LockListOf);
             MapKeys(groupRoutes, groups);
             TableEndpoints.Map(groupRoutes, groups.DataOf);
             EntityEndpoints.Map(groupRoutes, groups.DataOf);
@@ -72,7 +73,7 @@ public static class RaftEndpointExtensions
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.ShownSections);
         }
 
-        ClusterEndpoints.Map(all, () => groups.Servers);
+        ClusterEndpoints.Map(all, () => groups.Servers, groups.KindOf);
         BackupEndpoints.Map(all, _ => groups.Backups);
         ArchiveEndpoints.Map(all, () => groups.Backups.Archive);
         DashboardPage.Map(all.WithRequiredRole(Role.None, Role.Operate), access.TryChallengeAsync);

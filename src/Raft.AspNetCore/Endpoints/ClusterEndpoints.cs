@@ -25,12 +25,13 @@ internal static class ClusterEndpoints
             .Except([HealthCheckKind.Members]),
     ];
 
-    public static void Map(IEndpointRouteBuilder routes, Func<IReadOnlyList<StartedServer>> resolve)
+    public static void Map(
+        IEndpointRouteBuilder routes, Func<IReadOnlyList<StartedServer>> resolve, Func<StartedServer, string> kindOf)
     {
         routes.MapGet("/cluster", context => ShowAsync(context, resolve()));
         routes.MapGet("/groups", context => JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
-            Groups = resolve().Select(static server => new { Name = server.Settings.Group }),
+            Groups = resolve().Select(server => new { Name = server.Settings.Group, Kind = kindOf(server) }),
         }));
     }
 

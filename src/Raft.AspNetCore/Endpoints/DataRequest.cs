@@ -23,6 +23,11 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
 
     public int Limit => GetNumber("limit", 1, DataQuery.MaxLimit) ?? new DataQuery(DataSubject.Rows).Limit;
 
+    /// <summary>Where the previous page ended; null for the first page.</summary>
+    public byte[]? After => (GetText("cursor") ?? (string?)context.Request.Headers[DataQuery.CursorHeader]) is { } text
+        ? ParseCursor(text)
+        : null;
+
     /// <summary>The group of a request that concerns one. It is never guessed, because another may be its copy.</summary>
     public DataGroup OnlyGroup => groups switch
     {
@@ -71,10 +76,9 @@ internal sealed class DataRequest(HttpContext context, IReadOnlyList<DataGroup> 
 
     public DataQuery ToQuery(DataSubject subject)
     {
-        var text = GetText("cursor") ?? (string?)context.Request.Headers[DataQuery.CursorHeader];
         var query = new DataQuery(subject)
         {
-            After = text is not null ? ParseCursor(text) : null,
+            After = After,
             Table = GetText("table"),
             Id = GetText("id") ?? GetText("key"),
             IsParked = HasFlag("parked"),

@@ -56,8 +56,10 @@ internal sealed record LockRequest(
         target.Path.Split('/', 3) is [_, _, var name] ? Uri.UnescapeDataString(name) : string.Empty;
 
     /// <summary>Returns a claim's owner name as HTTP clients see it, without the lock name suffix.</summary>
-    public string OwnerNameOf(LockClaim claim) =>
-        claim.Owner.EndsWith("@" + Name, StringComparison.Ordinal) ? claim.Owner[..^(Name.Length + 1)] : claim.Owner;
+    public static string OwnerNameOf(LockClaim claim, string name) =>
+        claim.Owner.EndsWith("@" + name, StringComparison.Ordinal) ? claim.Owner[..^(name.Length + 1)] : claim.Owner;
+
+    public string OwnerNameOf(LockClaim claim) => OwnerNameOf(claim, Name);
 
     /// <summary>
     /// Parses the value to publish. Its length is checked here, because the group would reject it only after granting the

@@ -16,6 +16,7 @@ namespace Raft.Locks.Messages;
 [JsonSerializable(typeof(CoordinationQuery))]
 [JsonSerializable(typeof(CoordinationResult))]
 [JsonSerializable(typeof(ResourceInfo))]
+[JsonSerializable(typeof(ResourcePage))]
 internal sealed partial class CoordinationJson : JsonSerializerContext
 {
     public static byte[] Write(CoordinationCommand command) =>
@@ -44,11 +45,16 @@ internal sealed partial class CoordinationJson : JsonSerializerContext
     /// <summary>Executes a serialized query and returns the serialized result.</summary>
     /// <param name="query">The serialized query.</param>
     /// <param name="inspect">Looks up a resource by name.</param>
+    /// <param name="list">Lists the held resources.</param>
     /// <exception cref="ArgumentException">The bytes are not a known query.</exception>
-    public static byte[] ExecuteQuery(ReadOnlySpan<byte> query, Func<string, ResourceInfo> inspect) =>
-        JsonSerializer.Deserialize(query, Default.CoordinationQuery) is Inspect request
-            ? JsonSerializer.SerializeToUtf8Bytes(inspect(request.Name), Default.ResourceInfo)
-            : throw new ArgumentException("The bytes are not a query that this version supports", nameof(query));
+    public static byte[] ExecuteQuery(
+        ReadOnlySpan<byte> query, Func<string, ResourceInfo> inspect, Func<ListResources, ResourcePage> list) =>
+        JsonSerializer.Deserialize(query, Default.CoordinationQuery) switch
+        {
+            Inspect request => JsonSerializer.SerializeToUtf8Bytes(inspect(request.Name), Default.ResourceInfo),
+            ListResources request => JsonSerializer.SerializeToUtf8Bytes(list(request), Default.ResourcePage),
+            _ => throw new ArgumentException("The bytes are not a query that this version supports", nameof(query)),
+        };
 
     /// <summary>Deserializes the result of a command.</summary>
     /// <exception cref="JsonException">The result was written by a later version.</exception>

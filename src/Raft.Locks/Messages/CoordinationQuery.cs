@@ -1,9 +1,11 @@
 using System.Text.Json.Serialization;
+using Raft.Locks.Messages;
 
 namespace Raft.Locks;
 
 /// <summary>A read-only query of a <see cref="Coordinator"/>.</summary>
 [JsonDerivedType(typeof(Inspect), "inspect")]
+[JsonDerivedType(typeof(ListResources), "list")]
 internal abstract record CoordinationQuery;
 
 /// <summary>Reads the holders and waiters of a resource. The result is a <see cref="ResourceInfo"/>.</summary>

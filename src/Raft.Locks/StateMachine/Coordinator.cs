@@ -83,9 +83,12 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
     public object? Query(object query)
     {
         var bytes = query as ReadOnlyMemory<byte>? ?? throw new ArgumentException("The query must be bytes", nameof(query));
-        return CoordinationJson.ExecuteQuery(bytes.Span, name => _resources.GetValueOrDefault(name) is { } held
-            ? new ResourceInfo(held.Holders, held.Waiters)
-            : new ResourceInfo([], []));
+        return CoordinationJson.ExecuteQuery(
+            bytes.Span,
+            name => _resources.GetValueOrDefault(name) is { } held
+                ? new ResourceInfo(held.Holders, held.Waiters)
+                : new ResourceInfo([], []),
+            list => ResourceListing.Read(_resources, list));
     }
 
     /// <summary>
