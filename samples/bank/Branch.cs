@@ -57,6 +57,11 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
         {
             // This call replaces a database.
             builder.Services.AddRaft(raft => raft.AddHocon(RaftSettings(all)).AddHocon(hocon).AddPersistence());
+
+            // The dashboard shows the servers to anyone who can reach the branch. The accounts' events need the token.
+            builder.Services.AddAuthorizationBuilder()
+                .AddPolicy("anyone", static policy => policy.RequireAssertion(static _ => true))
+                .AddRaftTokenPolicy("operators", builder.Configuration["RAFT_HTTP_TOKEN"]);
         }
 
         builder.Services.AddAkka("bank", akka =>
@@ -87,6 +92,11 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
         });
 
         var app = builder.Build();
+        if (sql is null)
+        {
+            app.MapRaft(read: "anyone", operate: "operators");
+        }
+
         app.MapHealthChecks("/ready", new() { Predicate = static check => check.Tags.Contains("ready") });
         app.MapGet("/accounts/{name}", (string name) => AskAsync(new GetStatement(name)));
         app.MapPost("/deposits", async (Deposit deposit) => deposit is { Id: not null, Account.Length: > 0, Amount: > 0 }

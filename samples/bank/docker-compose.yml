@@ -2,6 +2,7 @@
 #   dotnet build -c Release && docker-compose up -d
 #   docker-compose run customers        # meanwhile: docker-compose kill b2 && docker-compose start b2
 #   curl http://127.0.0.1:5111/accounts/ann
+# The dashboard is at http://127.0.0.1:5111/raft. To operate it, export RAFT_HTTP_TOKEN before you start the branches.
 # The branches communicate without TLS inside the Compose network. HTTP is published on loopback only.
 version: "3.8"
 
@@ -12,6 +13,7 @@ x-bank: &bank
   environment:
     BANK_HOSTS: b1,b2,b3
     Raft__Tls__Insecure: "true"
+    RAFT_HTTP_TOKEN: ${RAFT_HTTP_TOKEN:-}
   # Akka.Cluster terminates the process of a downed member. Restart it, because the Raft group needs that server.
   restart: unless-stopped
   stop_grace_period: 30s
