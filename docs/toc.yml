@@ -48,6 +48,8 @@
     href: operations/security.md
   - name: Monitoring
     href: operations/monitoring.md
+  - name: Dashboard
+    href: operations/dashboard.md
   - name: Maintenance
     href: operations/maintenance.md
   - name: Backup and restore

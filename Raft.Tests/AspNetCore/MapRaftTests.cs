@@ -13,6 +13,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Hosting;
 using Raft.Locks;
+using Raft.Tests.Documentation;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -38,12 +39,15 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             }
         }
 
-        Assert.Equal(
-            [
-                "", "common.js", "dashboard.css", "dashboard.js", "data.html", "data.js", "groups/locks/health/live",
-                "groups/locks/health/ready", "health/live", "health/ready",
-            ],
-            open.Order());
+        const string Page = "src/Raft.AspNetCore/Dashboard/Page/";
+        string[] expected =
+        [
+            "", "dashboard.css", "data.html", "groups/locks/health/live", "groups/locks/health/ready", "health/live",
+            "health/ready",
+            .. RepositoryFiles.All.Where(static file => file.StartsWith($"{Page}scripts/", StringComparison.Ordinal))
+                .Select(static file => file[Page.Length..]),
+        ];
+        Assert.Equal(expected.Order(), open.Order());
     }
 
     // 400 means that the request was authorized. The requests are deliberately invalid, so they change nothing.
@@ -57,6 +61,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     [InlineData("GET", "tables?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "tables/a/rows?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "tables/a/history?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "locks?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "timers?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "outbox?x", 401, 403, 403, 403, 400)]
     [InlineData("POST", "outbox/resume?x", 401, 403, 403, 403, 400)]

@@ -1,27 +1,17 @@
 using System.Diagnostics;
 using System.Globalization;
-using PuppeteerSharp;
+using System.Text.Json;
 using Raft.Tests.Infrastructure;
+using ShardedBank;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Marks a test that needs Chromium. Without it the test is skipped, or fails if CI=true.</summary>
-public sealed class BrowserFactAttribute : FactAttribute
-{
-    internal const string Browser = "/usr/bin/chromium";
-
-    public BrowserFactAttribute() =>
-        Skip = BuildServer.IsDetected || File.Exists(Browser) ? null : $"requires {Browser} (apt-get install chromium)";
-}
-
-/// <summary>Tests the dashboard of three real hosts in a real browser.</summary>
+/// <summary>Tests the dashboard of real processes in a real browser.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DashboardTests(ITestOutputHelper output)
 {
-    private static readonly WaitForFunctionOptions WaitOptions = new() { Timeout = 60_000, PollingInterval = 50 };
-
-    private static readonly ViewPortOptions Desktop = new() { Width = 1200, Height = 1090 };
+    private const StringComparison Ordinal = StringComparison.Ordinal;
 
     [BrowserFact]
     public async Task Dashboard_shows_members_a_leader_change_and_snapshot_transfer_progress()
@@ -39,47 +29,25 @@ public sealed class DashboardTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         var others = group.Hosts.Where(host => host != leader).ToArray();
 
-        await using var browser = await Puppeteer.LaunchAsync(new LaunchOptions
-        {
-            ExecutablePath = BrowserFactAttribute.Browser,
-            Headless = true,
-            Args = ["--no-sandbox", "--disable-gpu"],
-            DefaultViewport = Desktop,
-        });
-        await using var page = await browser.NewPageAsync();
-        var errors = new List<string>();
-        page.Console += (_, logged) => errors.Add(logged.Message.Text);
-        page.PageError += (_, failed) => errors.Add(failed.Message);
-        page.Request += (_, sent) =>
-        {
-            if (!sent.Request.Url.StartsWith(others[0].Options.Http.ToString(), StringComparison.Ordinal)
-                && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal))
-            {
-                errors.Add($"unexpected request to {sent.Request.Url}");
-            }
-        };
-        await page.GoToAsync(others[0].Options.Http.ToString());
-        await page.WaitForFunctionAsync(
-            "id => document.querySelectorAll('#members tr').length == 3 && document.querySelector('.leads')"
-                + "?.parentElement.textContent.startsWith(id)",
-            WaitOptions, leader.Id);
+        await using var browser = await DashboardBrowser.OpenAsync(others[0].Options.Http);
+        var failedRequests = new List<string>();
+        browser.Page.Console += (_, logged) => failedRequests.Add(logged.Message.Text);
+        await browser.AwaitCountAsync("#members tr", 3);
+        await browser.AwaitTextAsync("tr:has(.leads) [data-name=Server]", leader.Id);
 
-        await AwaitVerdictAsync(page, "healthy: 1 more server may fail");
-        await WriteUntilChartsHaveLinesAsync(page, leader);
-        await SaveScreenshotAsync(page, "light");
+        await browser.AwaitTextAsync("#verdict", "healthy: 1 more server may fail");
+        await WriteUntilChartedAsync(browser, leader);
+        await browser.CheckLayoutAsync("dashboard");
         var clock = Stopwatch.StartNew();
         leader.Kill();
-        await page.WaitForFunctionAsync(
-            "id => document.querySelector('.leads')?.parentElement.textContent.startsWith(id) === false",
-            WaitOptions, leader.Id);
+        await browser.AwaitAsync($"document.querySelector('tr:has(.leads)')?.textContent.startsWith('{leader.Id}') === false");
         group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
-        await AwaitVerdictAsync(page, $"degraded: no more servers may fail. In kv, {leader.Id} is unreachable");
-        Assert.Single(await page.QuerySelectorAllAsync("#cluster .bad[data-name^=n]"));
-        var killed = await page.EvaluateExpressionAsync<string>(
-            "document.querySelector('#members .bad').parentElement.innerText");
-        Assert.Matches(@"unreachable\s+unknown\s+before this term\s+Demote\s+Remove\s*$", killed);
-        await SaveScreenshotAsync(page, "killed-leader");
-        Assert.True(await page.EvaluateExpressionAsync<bool>("document.querySelector('#members').clientWidth > innerWidth / 2"));
+        await browser.AwaitTextAsync("#verdict", $"degraded: no more servers may fail. In kv, {leader.Id} is unreachable");
+        Assert.Single(await browser.TextsAsync("#cluster .bad[data-name^=n]"));
+        Assert.Matches(
+            @"unreachable\s+unknown\s+before this term\s+Demote\s+Remove\s*$", await browser.TextAsync("#members tr:has(.bad)"));
+        await browser.CheckLayoutAsync("killed-leader");
+        Assert.True(await browser.EvaluateAsync<bool>("document.querySelector('#members').clientWidth > innerWidth / 2"));
 
         for (var i = 0; i < 48; i++)
         {
@@ -92,21 +60,10 @@ public sealed class DashboardTests(ITestOutputHelper output)
         var successor = await group.LeaderAsync(others);
         Assert.Equal(200, (await successor.Client.AdministerAsync(HttpMethod.Post, "/snapshots")).Status);
         leader.Start();
-        await page.WaitForFunctionAsync("() => document.querySelector('#members progress')?.value > 0", WaitOptions);
-        var first = await page.EvaluateExpressionAsync<double>("document.querySelector('#members progress').value");
-        await page.WaitForFunctionAsync(
-            "first => !document.querySelector('#members progress') || document.querySelector('#members progress').value > first",
-            WaitOptions, first);
-        await page.WaitForFunctionAsync(
-            "() => !document.querySelector('#members progress') && !document.querySelector('#members .bad')", WaitOptions);
-
-        await AwaitVerdictAsync(page, "healthy");
-        await page.EmulateMediaFeaturesAsync(
-            [new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = "dark" }]);
-        await SaveScreenshotAsync(page, "dark");
-        await page.SetViewportAsync(new ViewPortOptions { Width = 390, Height = 844, DeviceScaleFactor = 2 });
-        Assert.True(await page.EvaluateExpressionAsync<bool>("document.documentElement.scrollWidth <= innerWidth"));
-        await SaveScreenshotAsync(page, "phone");
+        await browser.AwaitAsync("(window.first = document.querySelector('#members progress')?.value) > 0");
+        await browser.AwaitAsync("!(document.querySelector('#members progress')?.value <= first)");
+        await browser.AwaitCountAsync("#members progress, #members .bad", 0);
+        await browser.AwaitTextAsync("#verdict", "healthy");
 
         // The server that remains is the leader, whose last status outlives its quorum.
         await Poll.UntilAsync(async () =>
@@ -114,38 +71,109 @@ public sealed class DashboardTests(ITestOutputHelper output)
             await others[0].Client.AdministerAsync(HttpMethod.Post, $"/leader?to={others[0].Id}");
             return await group.LeaderAsync() == others[0];
         });
-        await page.WaitForFunctionAsync(
-            "async id => (window.lastStatus = await (await send('GET', '/dashboard')).json()).leader === id",
-            WaitOptions, others[0].Id);
+        await browser.AwaitTextAsync("#summary", $"{others[0].Id} is the leader");
         leader.Kill();
         others[1].Kill();
-        await AwaitVerdictAsync(page, $"recover from {others[0].Id}");
-        await page.WaitForFunctionAsync("() => !document.querySelector('#members button:enabled, #add :enabled')", WaitOptions);
-        Assert.Empty(await page.QuerySelectorAllAsync(".leads"));
-        await page.SetViewportAsync(Desktop);
-        await SaveScreenshotAsync(page, "no-quorum");
-
-        // Whether that status arrives after the survey depends on timing, so show it again.
-        Assert.Equal(0, await page.EvaluateExpressionAsync<int>("show(lastStatus), document.querySelectorAll('.leads').length"));
-        Assert.Empty(errors);
+        await browser.AwaitTextAsync("#verdict", $"recover from {others[0].Id}");
+        Assert.Empty(await browser.TextsAsync(".leads, #members button:enabled, #add button:enabled"));
+        await browser.CheckLayoutAsync("no-quorum");
+        Assert.Empty(failedRequests);
+        browser.AssertNoErrors();
     }
 
-    private static Task WriteUntilChartsHaveLinesAsync(IPage page, HostProcess leader) => Poll.UntilAsync(async () =>
+    [BrowserFact]
+    public async Task Page_of_a_paused_or_killed_leader_says_since_when_it_is_out_of_date()
     {
-        await Task.WhenAll(Enumerable.Range(0, 20).Select(key => leader.Client.PutAsync($"small{key}", "value")));
-        return await page.EvaluateExpressionAsync<bool>(
-            "document.querySelector('#latencies .two')?.points.length > 3 && !!document.querySelector('.y-axis span')");
-    });
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        await using var browser = await DashboardBrowser.OpenAsync(leader.Options.Http);
+        await AwaitCurrentAsync();
 
-    /// <summary>Saves a screenshot for the docs if <c>RAFT_TEST_PICTURES</c> names a directory.</summary>
-    private static async Task SaveScreenshotAsync(IPage page, string name)
-    {
-        if (Environment.GetEnvironmentVariable("RAFT_TEST_PICTURES") is { Length: > 0 } directory)
+        leader.Send(Signal.Stop);
+        await AssertOutOfDateAsync();
+        await browser.CheckLayoutAsync("out-of-date");
+        leader.Send(Signal.Continue);
+        await AwaitCurrentAsync();
+        leader.Kill();
+        await AssertOutOfDateAsync();
+        browser.AssertNoErrors();
+
+        async Task AwaitCurrentAsync()
         {
-            await page.ScreenshotAsync(Path.Combine(directory, $"dashboard-{name}.png"));
+            await browser.AwaitTextAsync("#verdict", "healthy");
+            await browser.AwaitCountAsync(".leads", 1);
+            await browser.AwaitCountAsync(".stale, #trouble p, button:disabled", 0);
+        }
+
+        async Task AssertOutOfDateAsync()
+        {
+            Assert.Matches(@"since \d\d:\d\d:\d\d", await browser.AwaitTextAsync("#trouble", "Out of date"));
+            Assert.DoesNotMatch("healthy|ms ago|is the leader", await browser.TextAsync("main"));
+            Assert.Empty(await browser.TextsAsync(".leads, main button:enabled"));
+            Assert.EndsWith("out of date", await browser.Page.GetTitleAsync(), Ordinal);
+            Assert.True(await browser.EvaluateAsync<bool>("getComputedStyle(document.querySelector('main')).opacity < 1"));
         }
     }
 
-    private static Task<IJSHandle> AwaitVerdictAsync(IPage page, string text) =>
-        page.WaitForFunctionAsync("text => document.querySelector('#verdict').textContent.includes(text)", WaitOptions, text);
+    [BrowserFact]
+    public async Task Log_of_a_restarted_server_is_not_charted_as_traffic()
+    {
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        foreach (var keys in Enumerable.Range(0, 500).Chunk(20))
+        {
+            await Task.WhenAll(keys.Select(key => leader.Client.PutAsync($"key{key}", "value")));
+        }
+
+        // The first server takes a sample before it has a quorum, when it knows of no committed entry.
+        group.Hosts.ToList().ForEach(static host => host.Kill());
+        leader.Start();
+        await group.EventuallyAsync(async () =>
+            Assert.Contains("\"time\"", (await leader.Client.GetPathAsync("/dashboard")).Text.Split("\"events\"")[0], Ordinal));
+        group.Hosts.Where(host => host != leader).ToList().ForEach(static host => host.Start());
+        await using var browser = await DashboardBrowser.OpenAsync(leader.Options.Http);
+        await browser.AwaitAsync("document.querySelectorAll('#leaders rect').length >= 3");
+
+        // The servers append a few entries of their own.
+        Assert.Matches(@"^0\.\d, peak [01]\.\d$", await browser.AwaitTextAsync("#rate", "peak"));
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
+    public async Task Bank_serves_the_dashboard()
+    {
+        using var directory = new TemporaryDirectory();
+        var ports = HostGroup.FreePorts(3);
+        var branch = new Branch("1", "127.0.0.1", ports[0], ports[1], ports[2]);
+        using var process = new HostProcess(new HostOptions
+        {
+            Id = branch.Id,
+            Directory = directory["bank"],
+            Configuration = JsonSerializer.Serialize<Branch[]>([branch, branch]),
+            Http = branch.Http,
+            ProgramDirectory = AppContext.BaseDirectory,
+            Assembly = "Raft.Tests.dll",
+            Command = "bank",
+            Environment = ImmutableDictionary<string, string>.Empty.Add("RAFT_HTTP_TOKEN", DashboardApplication.OperatorToken),
+        });
+        process.Start();
+        await Poll.UntilAsync(async () => (await process.Client.GetPathAsync("/ready")).Status == 200);
+
+        await using var browser = await DashboardBrowser.OpenAsync(new Uri(branch.Http, "raft"));
+        await browser.AwaitTextAsync("#summary", "1 is the leader");
+        await browser.GoToAsync("/data.html");
+        await browser.SignInAsync(DashboardApplication.OperatorToken);
+        await browser.AwaitTextAsync("#age", "read at");
+        Assert.Equal("Entities", await browser.TextAsync("#title"));
+        browser.AssertNoErrors();
+    }
+
+    private static Task WriteUntilChartedAsync(DashboardBrowser browser, HostProcess leader) => Poll.UntilAsync(async () =>
+    {
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(key => leader.Client.PutAsync($"small{key}", "value")));
+        return await browser.EvaluateAsync<bool>(
+            "document.querySelector('#latencies .two')?.points.length > 3 && !!document.querySelector('.y-axis span')");
+    });
 }

@@ -128,7 +128,8 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         await LogInAsync(root, Clerk, "stock");
         Assert.False(await ShowsButtonsAsync());
 
-        var locks = await page.EvaluateExpressionAsync<string>("sessionStorage.clear(), document.querySelector('nav a').href");
+        var locks = await page.EvaluateExpressionAsync<string>(
+            "sessionStorage.clear(), document.querySelector('#groups [href$=locks]').href");
         await LogInAsync(locks, Operator, "locks");
         Assert.True(await ShowsButtonsAsync());
 
@@ -147,12 +148,12 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         Assert.All(requestedUrls.Except(["data:,"]), url => Assert.StartsWith(root, url, StringComparison.Ordinal));
 
         Task<bool> ShowsButtonsAsync() =>
-            page.EvaluateExpressionAsync<bool>("document.querySelector('#members button').checkVisibility()");
+            page.EvaluateExpressionAsync<bool>("!!document.querySelector('#members button')?.checkVisibility()");
 
         async Task LogInAsync(string url, string role, string group)
         {
             await page.GoToAsync(url);
-            await page.WaitForFunctionAsync("() => document.querySelector('#login').checkVisibility()", WaitOptions);
+            await page.WaitForFunctionAsync("() => document.querySelector('#login')?.checkVisibility()", WaitOptions);
             await page.EvaluateFunctionAsync(
                 "token => { document.querySelector('#token').value = token; document.querySelector('#login button').click(); }",
                 TokenOf(role));

@@ -8,6 +8,8 @@ namespace Raft.AspNetCore.Dashboard;
 /// </summary>
 internal static class DashboardPage
 {
+    private const string ResourcePrefix = "Dashboard/";
+
     private const string ContentSecurityPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; frame-ancestors 'none'; "
         + "base-uri 'none'; form-action 'none'";
@@ -35,9 +37,13 @@ internal static class DashboardPage
         });
         routes.MapGet("/data.html", PageOf("data.html"));
         routes.MapGet("/dashboard.css", FileOf("dashboard.css", "text/css; charset=utf-8"));
-        foreach (var script in (string[])["common.js", "dashboard.js", "data.js"])
+        var scripts = Assembly.GetExecutingAssembly().GetManifestResourceNames()
+            .Where(static name => name.StartsWith($"{ResourcePrefix}scripts", StringComparison.Ordinal))
+            .Select(static name => name[ResourcePrefix.Length..]);
+        foreach (var script in scripts)
         {
-            routes.MapGet($"/{script}", FileOf(script, "text/javascript; charset=utf-8"));
+            // A build on Windows puts backslashes into the names.
+            routes.MapGet($"/{script.Replace('\\', '/')}", FileOf(script, "text/javascript; charset=utf-8"));
         }
 
         RequestDelegate PageOf(string name)
@@ -55,7 +61,7 @@ internal static class DashboardPage
 
     private static RequestDelegate FileOf(string name, string type)
     {
-        using var resource = Assembly.GetExecutingAssembly().GetManifestResourceStream($"Raft.AspNetCore.Dashboard.{name}")
+        using var resource = Assembly.GetExecutingAssembly().GetManifestResourceStream(ResourcePrefix + name)
             ?? throw new InvalidOperationException($"{name} is not embedded");
         using var memory = new MemoryStream();
         resource.CopyTo(memory);

@@ -1,0 +1,14 @@
+// The verdict on the cluster, for which the server surveys all members.
+import { request } from './request.js';
+
+// The survey waits some seconds for each unreachable member.
+export const surveyPolling = { intervalMs: 2000, maxAgeMs: 10_000 };
+
+export const readSurvey = (signal, group) => request('GET', 'cluster', { parameters: { group }, signal });
+
+/** Returns a surveyed group's leader, or null. One that has lost its majority still responds for a moment. */
+export function leaderOf(surveyed) {
+  const voters = surveyed.members.filter(member => member.votes);
+  const lost = voters.filter(member => member.state === 'unreachable');
+  return 2 * lost.length < voters.length ? surveyed.leader ?? null : null;
+}
