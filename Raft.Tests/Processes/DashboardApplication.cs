@@ -35,6 +35,8 @@ internal sealed class DashboardApplication : IAsyncDisposable
             .AddGroup<Shop>("shop")
             .AddOutboxHandler<Receipt>(DeliverAsync, new() { MaxAttempts = 1 })
             .AddLocks()
+            .AddDictionary<string, string>("flags")
+            .AddDictionary<string, int>("limits")
             .AddPersistence());
         builder.Services.AddAuthorizationBuilder()
             .AddRaftTokenPolicy("readers", ReaderToken)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Raft.Tests.Infrastructure;
 using ShardedBank;
@@ -138,6 +139,72 @@ public sealed class DashboardTests(ITestOutputHelper output)
 
         // The servers append a few entries of their own.
         Assert.Matches(@"^0\.\d, peak [01]\.\d$", await browser.AwaitTextAsync("#rate", "peak"));
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
+    public async Task Data_of_a_host_shows_keys_values_and_times_to_live_as_text()
+    {
+        const string Markup = DashboardViewTests.Markup;
+        using var group = new HostGroup(output, size: 1);
+        await group.StartAsync();
+        var root = group.Hosts[0].Options.Http;
+        var large = Markup + new string('x', 100_000);
+        using var http = new HttpClient();
+        await PutAsync(Uri.EscapeDataString(large), Encoding.UTF8.GetBytes(large));
+        await PutAsync("code&ttl-ms=600000", "1234"u8.ToArray());
+        await PutAsync("raw%FF", [0xFF, 0]);
+        await using var browser = await DashboardBrowser.OpenAsync(root);
+
+        await Task.WhenAll(browser.Page.WaitForNavigationAsync(), browser.ClickAsync("Data"));
+        await browser.AwaitTextAsync("#items", Markup);
+        await browser.CheckLayoutAsync("keys");
+        await browser.ClickAsync(Markup, "[data-name=Key]");
+        await browser.ClickAsync(Markup, "[data-name=Value]");
+        Assert.Equal([large, large], await browser.TextsAsync("#items pre"));
+        Assert.Empty(await browser.TextsAsync("#items img"));
+        await browser.CheckLayoutAsync("keys-opened");
+
+        // The large key ends its page, so the cursor is large too.
+        await browser.ClickAsync("Next page");
+        Assert.Matches(@"^code\s+1234\s+(9|10) min\s", await browser.AwaitTextAsync("#items", "code"));
+        Assert.Matches(@"^raw%FF\s+not UTF-8.*\s+/wA=[\s\S]+unlimited", await browser.TextAsync("#items tr:last-child"));
+        await browser.TypeAsync("[name=prefix]", Markup);
+        await browser.ClickAsync("Find");
+        await browser.AwaitTextAsync("#items", Markup);
+        Assert.Single(await browser.TextsAsync("#items tr"));
+        browser.AssertNoErrors();
+
+        async Task PutAsync(string query, byte[] value)
+        {
+            using var body = new ByteArrayContent(value);
+            using var response = await http.PutAsync(new Uri(root, $"kv?key={query}"), body);
+            response.EnsureSuccessStatusCode();
+        }
+    }
+
+    [BrowserFact]
+    public async Task Data_without_a_quorum_shows_that_it_waits_then_the_verdict_and_at_last_the_data()
+    {
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("greeting", "hello")).Outcome);
+        var survivor = group.Hosts.First(host => host != leader);
+        group.Hosts.Where(host => host != survivor).ToList().ForEach(static host => host.Kill());
+        await using var browser = await DashboardBrowser.OpenAsync(survivor.Options.Http, "data.html");
+
+        await browser.AwaitTextAsync("#list-status", "Loading the data");
+        await browser.AwaitTextAsync("#verdict", "unavailable");
+        await browser.AwaitTextAsync("#list-status", "Failed to load the data. kv has no leader.");
+        await browser.CheckLayoutAsync("data-no-quorum");
+
+        leader.Start();
+        await browser.AwaitTextAsync("#items", "hello");
+        await browser.AwaitCountAsync("#verdict, .notice, .stale", 0);
+        survivor.Kill();
+        await browser.AwaitTextAsync("#trouble", "Out of date since");
+        Assert.Single(await browser.TextsAsync(".stale #items"));
         browser.AssertNoErrors();
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Raft.Collections;
 using Raft.Locks;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Processes.DashboardApplication;
@@ -137,6 +138,7 @@ public sealed class DashboardViewTests
         await PressAsync("#pages a:last-child");
         await browser.AwaitTextAsync("#items tr:first-child", "k58");
         await browser.Page.ReloadAsync();
+        await browser.AwaitTextAsync("#items tr:first-child", "k58");
         await browser.ClickAsync("Previous page");
         await browser.AwaitTextAsync("#items tr:first-child", "k33");
         await browser.ClickAsync("Previous page");
@@ -191,6 +193,29 @@ public sealed class DashboardViewTests
         await browser.AwaitTextAsync("#items", Markup);
         await browser.GoToAsync("data.html?group=none");
         await browser.AwaitTextAsync("body", "no group named none");
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
+    public async Task Each_dictionary_is_listed_and_searched_by_itself()
+    {
+        await using var app = await StartAsync();
+        var flags = app.Services.GetRequiredService<IReplicatedDictionary<string, string>>();
+        await flags.SetAsync(Markup, "on");
+        await flags.SetAsync("plain", "off");
+        await app.Services.GetRequiredService<IReplicatedDictionary<string, int>>().SetAsync("ann", 7);
+        await using var browser = await DashboardBrowser.OpenAsync(app.Root, "data.html");
+
+        await Task.WhenAll(browser.Page.WaitForNavigationAsync(), browser.ClickAsync("collections", "#groups"));
+        await browser.AwaitTextAsync("#items", "limits/ann");
+        await browser.ClickAsync("flags", "#views");
+        await browser.AwaitCountAsync("#items tr", 2);
+        Assert.Equal([Markup, "plain"], await browser.TextsAsync("[data-name=Key]"));
+        await browser.CheckLayoutAsync("dictionary");
+        await browser.TypeAsync("[name=prefix]", Markup[..^3]);
+        await browser.ClickAsync("Find");
+        await browser.AwaitCountAsync("#items tr", 1);
+        Assert.Equal("on", await browser.TextAsync("[data-name=Value]"));
         browser.AssertNoErrors();
     }
 

@@ -9,12 +9,13 @@ const keepDigits = (key, value, context) =>
 /** The exact text of a number in a response. */
 export const digits = number => `${number.rawJSON ?? number}`;
 
-/** Sends a request to a group. A `cursor` that contains a long key fits only in a header. */
+/** Sends a request to a group. */
 export function call(method, group, path, { cursor, parameters, ...options } = {}) {
-  const isLong = cursor?.length > 2000;
+  // A cursor contains a key. By default, a header may be longer than a URL, but only Raft.Host's URLs fit the longest keys.
+  const usesHeader = cursor?.length > 2000 && cursor.length <= 30_000;
   return request(method, groupPath(group, path), {
-    parameters: { ...parameters, cursor: isLong ? null : cursor },
-    headers: isLong ? { 'Raft-Cursor': cursor } : {},
+    parameters: { ...parameters, cursor: usesHeader ? null : cursor },
+    headers: usesHeader ? { 'Raft-Cursor': cursor } : {},
     reviver: keepDigits,
     ...options,
   });

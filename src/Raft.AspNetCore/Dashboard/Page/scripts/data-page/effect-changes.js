@@ -126,7 +126,8 @@ export const changeMatching = (change, route, reload) => actionOf(route).run(asy
   return result;
 });
 
-export const setPaused = (route, { isPaused, isCopy }, reload) => actionOf(route).run(async report => {
+export const setPaused = (route, page, reload) => actionOf(route).run(async report => {
+  const { isPaused, isCopy } = page;
   const { group, view } = route;
   const verb = isPaused ? 'Resume' : 'Pause';
   const risk = isCopy ? ' This data is a copy. If its original still runs, both will send the same messages.' : '';

@@ -26,18 +26,17 @@ function describePause(route, { isPaused, isCopy, isPausedBySetting }) {
 // Without a `page`, the list is loading or out of date, and nothing can be changed.
 function toolbar(route, page, reload) {
   const action = actionOf(route);
-  const button = (text, onclick, style) =>
-    actionButton(action, text, { onclick, class: style, disabled: !page && !action.isRunning });
+  const button = (text, onclick, props) =>
+    actionButton(action, text, { onclick, disabled: !page && !action.isRunning, ...props });
+  const pauseText = `${page?.isPaused ? 'Resume' : 'Pause'} the ${route.view.path}`;
   return [
     page && h('p', { id: 'paused', class: 'bad' }, describePause(route, page)),
     h('div', { id: 'actions', class: 'toolbar' },
       button('Retry selected', () => changeSelected('retry', route, page, reload)),
       button('Retry all that match', () => changeMatching('retry', route, reload)),
-      button('Drop selected', () => changeSelected('drop', route, page, reload), 'bad'),
-      button('Drop all that match', () => changeMatching('drop', route, reload), 'bad'),
-      actionButton(action, `${page?.isPaused ? 'Resume' : 'Pause'} the ${route.view.path}`, {
-        key: 'pause', disabled: !page && !action.isRunning, onclick: () => setPaused(route, page, reload),
-      })),
+      button('Drop selected', () => changeSelected('drop', route, page, reload), { class: 'bad' }),
+      button('Drop all that match', () => changeMatching('drop', route, reload), { class: 'bad' }),
+      button(pauseText, () => setPaused(route, page, reload), { key: 'pause' })),
     actionStatus(action, { id: 'result' }),
   ];
 }

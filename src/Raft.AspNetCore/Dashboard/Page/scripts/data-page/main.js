@@ -8,12 +8,13 @@ import { Resource, resourceNotice } from '../shared/resource.js';
 import { findDenial, signInForm } from '../shared/sign-in.js';
 import { leaderOf, readSurvey, surveyPolling } from '../shared/survey.js';
 import { entities } from './entities.js';
+import { keys } from './keys.js';
 import { listSection } from './list.js';
 import { locks } from './locks.js';
 import { link, onNavigation, readLocation } from './route.js';
 import { tables } from './tables.js';
 
-const kinds = { tables, entities, locks };
+const kinds = { tables, entities, keys, locks };
 
 // The location, once the catalog has resolved it. It is a new object after each navigation.
 let route = null;
@@ -21,7 +22,8 @@ let route = null;
 // The catalog needs no quorum, so the page can name the group and offer the others during an outage.
 const catalog = new Resource(async signal => {
   const { groups } = await request('GET', 'groups', { signal });
-  if (groups.some(group => group.kind === 'starting')) throw new RequestError('The server is starting.', { status: 503 });
+  const shown = findGroup(groups);
+  if (shown?.kind === 'starting') throw new RequestError(`${shown.name} is starting on this server.`, { status: 503 });
   show(groups);
   return groups;
 });
@@ -29,11 +31,17 @@ const list = new Resource(signal => route.view.read(route, signal));
 const summary = new Resource(signal => route.kind.readSummary(route, signal));
 const survey = new Resource(signal => readSurvey(signal, route.group), surveyPolling);
 
+// Returns the group that the URL names, or else the first that may have data to show.
+function findGroup(groups) {
+  const name = readLocation().parameters.group;
+  return name
+    ? groups.find(group => group.name === name) ?? { name }
+    : groups.find(group => group.kind !== 'custom') ?? groups[0];
+}
+
 function resolve(groups) {
   const { parameters, cursors } = readLocation();
-  const group = parameters.group
-    ? groups.find(one => one.name === parameters.group) ?? { name: parameters.group }
-    : groups.find(one => one.kind in kinds) ?? groups[0];
+  const group = findGroup(groups);
   const kind = kinds[group?.kind];
   if (!kind) return { group: group?.name, isCustom: group?.kind === 'custom' };
 

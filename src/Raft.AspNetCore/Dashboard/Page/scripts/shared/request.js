@@ -62,6 +62,10 @@ export async function request(method, path, { parameters = {}, headers, body, ti
     throw new RequestError(sentence(json.error), { status, isUnknown: isChange && json.outcome !== 'notDone' });
   }
 
+  if (status === 414 || status === 431) {
+    throw new RequestError('A key in the request is too long for the web server. Search by a shorter prefix.', { status });
+  }
+
   // A proxy has responded, and may have forwarded the request first.
   const isRefused = status >= 400 && status < 500;
   throw new RequestError(
