@@ -96,14 +96,15 @@ public sealed class ApplicationSettingsTests : IDisposable
         }
 
         var total = 0L;
-        for (var round = 0; round < 3; round++)
+        for (var round = 0; round < 4; round++)
         {
             foreach (var client in hosts.Select(static host => host.Services.GetRequiredService<RaftClient>()))
             {
                 Assert.Equal(++total, (await client.ApplyAsync(BitConverter.GetBytes(1), Timeout)).Result);
             }
 
-            proxies.ForEach(static proxy => proxy.Reset());
+            // One round cuts only the way to the client, which then has no reason to connect again.
+            proxies.Skip(round == 2 ? Servers : 0).ToList().ForEach(static proxy => proxy.Reset());
         }
 
         await Task.WhenAll(hosts.Select(static host => host.StopAsync()));

@@ -18,8 +18,8 @@ namespace Raft.Actors.Transport.Classic.Bypass;
 /// quarantine stays, and each end of a refused connection opens one of its own, which admits only the library's messages.
 /// </summary>
 /// <remarks>
-/// A bypass that closes is not reopened here. Messages go to Akka.Remote again, which either reaches a restarted peer or is
-/// refused once more. TLS and the inbound filter apply as to any connection. Thread-safe.
+/// When a bypass closes, messages go to Akka.Remote again, which either reaches a restarted peer or is refused once more. TLS and
+/// the inbound filter apply as to any connection. Thread-safe.
 /// <para>With <c>raft.remoting.separate-connections</c>, a bypass opens without a quarantine, for the first message of the
 /// library that finds none. Akka.Remote's gate, for example, then holds back only the application's messages.</para>
 /// </remarks>
@@ -39,6 +39,9 @@ internal sealed class RemoteQuarantineBypass
     private readonly LogRateLimiter _logLimit = new();
     private readonly FrameRules _rules = new(new InboundFilterSettings());
     private readonly ConcurrentDictionary<Address, bool> _running = new();
+
+    // The newest open bypass from each peer. Its requests need a way back, for as long as it lasts.
+    private readonly ConcurrentDictionary<Address, SocketConnection> _accepted = new();
     private readonly bool _isSeparate;
 
     /// <summary>Creates the bypass of a transport that listens.</summary>
@@ -98,7 +101,7 @@ internal sealed class RemoteQuarantineBypass
         if (_isSeparate)
         {
             // A client gets only responses, which open no bypass, because most clients could not accept it.
-            Open(remote);
+            _ = KeepWayBackAsync(socket, remote);
         }
 
         return connection;
@@ -111,6 +114,14 @@ internal sealed class RemoteQuarantineBypass
                 reader.DeliverAny(frame.Memory, parts);
             }
         }
+    }
+
+    private async Task KeepWayBackAsync(SocketConnection socket, Address remote)
+    {
+        _accepted[remote] = socket;
+        Open(remote);
+        await socket.Ended.ConfigureAwait(false);
+        _accepted.TryRemove(KeyValuePair.Create(remote, socket));
     }
 
     private void OpenSeparately(Address system)
@@ -157,6 +168,11 @@ internal sealed class RemoteQuarantineBypass
         finally
         {
             _running.TryRemove(remote, out _);
+        }
+
+        if (_accepted.ContainsKey(remote))
+        {
+            Open(remote);
         }
     }
 
