@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Simulation.Registers;
+using Raft.TestKit.World;
 
 namespace Raft.Simulation.Invariants;
 
@@ -9,8 +10,8 @@ internal sealed partial class RaftRules
     // For each server, the time since which all its measurements have found its disk low.
     private readonly Dictionary<ServerId, long> _lowSince = [];
 
-    // For each term, when its leader was elected, and the timestamp of its first entry.
-    private readonly Dictionary<long, (long Time, long Timestamp)> _termStarts = [];
+    // For each term, when its leader was elected, and what its clock showed then.
+    private readonly Dictionary<long, (long Time, TimeSpan Clock)> _termStarts = [];
 
     public void OnDiskMeasured(ServerId server, bool isLow)
     {
@@ -38,11 +39,12 @@ internal sealed partial class RaftRules
     /// election, and it has led for long enough, by its own clock, to have heard from each or to have given up on it. A leader
     /// that is removing itself knows no voter's disk if they are all silent, and may append then (consensus seed 10300001940).
     /// </summary>
-    private void CheckDiskReserve(ServerId leader, in NodeObservation? before, in NodeObservation now)
+    private void CheckDiskReserve(ServerId leader, Incarnation incarnation, in NodeObservation? before, in NodeObservation now)
     {
+        var clock = world.Elapsed * incarnation.ClockRate;
         if (before is not { Role: RaftRole.Leader } old || old.Term != now.Term)
         {
-            _termStarts[now.Term] = (world.Now, now.Log[now.Log.LastIndex].Timestamp);
+            _termStarts[now.Term] = (world.Now, clock);
             return;
         }
 
@@ -50,7 +52,7 @@ internal sealed partial class RaftRules
         for (var index = Math.Max(old.Log.LastIndex, now.Log.BaseIndex) + 1; index <= now.Log.LastIndex; index++)
         {
             if (_lowSince.Count > 0 && EntryOf(leader, now.Log, index) is { Kind: EntryKind.Command } entry
-                && entry.Timestamp - start.Timestamp > 2 * settings.HeartbeatTimeout.TotalMilliseconds
+                && clock - start.Clock > 2 * settings.HeartbeatTimeout
                 && now.Configuration.IsVoter(leader)
                 && now.Configuration.Voters.All(voter => _lowSince.TryGetValue(voter, out var since) && since < start.Time)
                 && RegisterMachine.IsWrite(RegisterCommand.Parse(entry.Data.Bytes.Span).Kind))

@@ -116,7 +116,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         if (now.Role == RaftRole.Leader)
         {
             CheckLeader(server.Id, node, before, now);
-            CheckDiskReserve(server.Id, before, now);
+            CheckDiskReserve(server.Id, incarnation, before, now);
         }
 
         if (now.CommitIndex > (before?.CommitIndex ?? 0))
