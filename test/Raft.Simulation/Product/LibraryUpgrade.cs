@@ -210,13 +210,18 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
         bool IsStillUpgraded() => cluster.Servers.All(server => LevelOf(server) == GroupLevel.Newest);
     }
 
+    private bool IsRecoveringAboveItsRelease(Service service) => service.IsRecovering
+        && service.Group.Replicas.Any(replica => replica.Node?.Configuration.Level > LevelOf(replica.Id));
+
     /// <summary>Once any group is beyond the previous release, the operator upgrades all servers and groups.</summary>
     private async Task CompleteOnceRaisedAsync()
     {
         while (true)
         {
             await cluster.DelayAsync(RepairInterval);
-            if (!IsRaised || cluster.IsReserved)
+
+            // A recovery reserves the cluster, and never ends if its survivor was rolled back too late.
+            if (!IsRaised || (cluster.IsReserved && !cluster.Services.Exists(IsRecoveringAboveItsRelease)))
             {
                 continue;
             }
