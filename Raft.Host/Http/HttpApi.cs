@@ -55,7 +55,7 @@ internal static class HttpApi
         application.MapRaft(prefix: string.Empty, ReadPolicy, WritePolicy, OperatePolicy);
 
         var servers = ApplicationGroups.ServersOf(application.Services);
-        var stores = Array.FindAll(servers, static server => server.Changes is not null);
+        var stores = Array.FindAll(servers, settings.HoldsKeys);
         foreach (var store in stores)
         {
             var prefix = RequestTarget.GroupPrefix + store.Settings.Group;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Akka.Actor;
+using Raft.Actors.Startup;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Security;
 using Raft.Host.Settings;
@@ -34,6 +35,9 @@ internal sealed record HttpApiSettings : EndpointSettings
     /// <summary>The resource limits for clients.</summary>
     public HttpLimits Limits { get; init; } = HttpLimits.Default;
 
+    /// <summary>The groups that hold locks instead of keys.</summary>
+    public IReadOnlyCollection<string> LockGroups { get; init; } = [];
+
     public static HttpApiSettings Create(NodeConfiguration configuration) => new()
     {
         Endpoint = configuration.Host.Http,
@@ -50,7 +54,11 @@ internal sealed record HttpApiSettings : EndpointSettings
         Users = configuration.Host.Users,
         AdmitsAnyone = configuration.Host.Users.IsOpen && configuration.Host.Insecure != InsecureMode.Off,
         Limits = configuration.Host.HttpLimits,
+        LockGroups = configuration.Host.LockGroups,
     };
+
+    public override bool HoldsKeys(StartedServer server) =>
+        server.Changes is not null && !LockGroups.Contains(server.Settings.Group);
 
     public override Uri? DashboardUrlOf(Server server, Configuration configuration) =>
         DashboardLinks.UrlOf(server, configuration, this);

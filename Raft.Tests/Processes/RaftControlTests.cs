@@ -93,6 +93,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await AssertSucceedsAsync("a/b = hello", "kv", "list", "a");
         await Task.WhenAll(Enumerable.Range(100, 150).Select(number => leader.Client.PutAsync($"page-{number}", "x")));
         await AssertSucceedsAsync("page-249", "kv", "list", "page", "--json");
+        await AssertSucceedsAsync("page-249", "kv", "export");
         await WatchAsync();
         await AssertFailsAsync(1, "\"outcome\": \"notDone\"", "kv", "put", "a/b", "again", "--expect", "other");
         await AssertSucceedsAsync("\"leader\"", "member", "transfer", others[1].Id, "--group", "kv");

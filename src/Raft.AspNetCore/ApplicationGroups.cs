@@ -203,7 +203,7 @@ internal sealed class ApplicationGroups
     {
         if (_settings.MapsKeys)
         {
-            return [.. All.Where(static group => group.Server.Changes is not null)
+            return [.. All.Where(group => _settings.HoldsKeys(group.Server))
                 .Select(group => new GatewayKeyGroup(group.Gateway, _settings))];
         }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Raft.Actors.Startup;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Requests;
@@ -39,4 +40,7 @@ internal record EndpointSettings
 
     /// <summary>Returns a function that describes the Akka.Cluster membership; its result is null if that is not shown.</summary>
     public virtual Func<object?> ObserveCluster(ActorSystem system) => static () => null;
+
+    /// <summary>Returns whether a group is one of those whose key endpoints the process maps itself.</summary>
+    public virtual bool HoldsKeys(StartedServer server) => false;
 }
