@@ -71,9 +71,13 @@ internal static partial class KeySpelling
 
     /// <summary>Returns whether a terminal shows a character, and does nothing else with it.</summary>
     public static bool IsPrintable(Rune character) => character.Value == ' '
-        || (character != Rune.ReplacementChar && Rune.GetUnicodeCategory(character) is not (
+        || (character != Rune.ReplacementChar && !IsBlank(character) && Rune.GetUnicodeCategory(character) is not (
             UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.SpaceSeparator or UnicodeCategory.LineSeparator
             or UnicodeCategory.ParagraphSeparator or UnicodeCategory.PrivateUse or UnicodeCategory.OtherNotAssigned));
+
+    // Unicode's default-ignorable letters and marks, and the empty Braille pattern.
+    private static bool IsBlank(Rune character) => character.Value is 0x034F or 0x115F or 0x1160 or 0x17B4 or 0x17B5
+        or (>= 0x180B and <= 0x180F) or 0x2800 or 0x3164 or (>= 0xFE00 and <= 0xFE0F) or 0xFFA0 or (>= 0xE0100 and <= 0xE01EF);
 
     // Quotes without an escape are part of the key, so that such a key is listed as it was typed.
     private static bool IsQuoted(string text) =>
