@@ -243,7 +243,8 @@ public sealed class ExactExpiryTests
 
         KeyValueResultKind Store(Stored entry, KeyValueResultKind success)
         {
-            if (UsageOf(model.Where(pair => pair.Key != step.Key).Select(static pair => pair.Value).Append(entry)) > Quota)
+            var usage = UsageOf(model.Where(pair => pair.Key != step.Key).Select(static pair => pair.Value).Append(entry));
+            if (usage > Math.Max(Quota, UsageOf(model.Values)) && (step.Kind != StepKind.Increment || current is null))
             {
                 return KeyValueResultKind.QuotaExceeded;
             }

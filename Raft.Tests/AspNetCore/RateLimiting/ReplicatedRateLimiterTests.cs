@@ -1,8 +1,11 @@
 using System.Threading.RateLimiting;
-using Microsoft.Extensions.Logging.Abstractions;
+using Akka.Event;
+using Microsoft.Extensions.Time.Testing;
+using Raft.Actors.Common.Dispatch;
 using Raft.Collections;
-using Raft.Hosting;
 using Raft.TestKit;
+using Raft.TestKit.Network;
+using Raft.TestKit.World;
 
 namespace Raft.Tests.AspNetCore.RateLimiting;
 
@@ -65,19 +68,28 @@ public sealed class ReplicatedRateLimiterTests
     }
 
     [Fact]
-    public async Task Only_the_first_request_of_an_outage_waits()
+    public async Task Only_the_first_request_of_an_outage_waits_and_a_quiet_time_ends_it()
     {
-        await using var runtime = RaftRuntime.Start(
-            static raft => raft.AddDictionary<string, long>("limits").UseTemporaryServer(), loggers: NullLoggerFactory.Instance);
-        var counters = runtime.GetDictionary<string, long>("limits");
-        var server = await runtime.ActorSystem.ActorSelection("/user/raft-collections").ResolveOne(TimeSpan.FromMinutes(1));
-        await server.GracefulStop(TimeSpan.FromMinutes(1));
+        var environment = new ManualEnvironment();
+        var sent = new Queue<IActorRef>();
+        var actor = new CallbackActorRef(
+            new SimulatedWorld(1, new Trace(keepsText: false)), ActorRefs.Nobody.Path, (_, sender) => sent.Enqueue(sender!));
+        var counters = new ReplicatedDictionary<string, long>(new RaftClient(actor, environment), "limits");
+        var timeout = new DeadlineExceeded(RaftOutcome.Unknown, 1, "silent");
 
-        Assert.True((await new ReplicatedRateLimiter(counters, "ann", Options).AcquireAsync()).IsAcquired);
+        var first = AcquireAsync("ann");
+        Assert.False(first.IsCompleted);
+        sent.Dequeue().Tell(timeout);
+        Assert.True((await first).IsAcquired);
 
-        await using var other = new ReplicatedRateLimiter(counters, "bob", Options);
-        Assert.All(
-            Enumerable.Range(0, 10).Select(_ => other.AcquireAsync().AsTask()), static lease => Assert.True(lease.IsCompleted));
+        Assert.All(Enumerable.Range(0, 10).Select(number => AcquireAsync($"{number}")), lease => Assert.True(lease.IsCompleted));
+        await Task.Run(() => Assert.Single(sent).Tell(timeout));
+
+        environment.Clock.Advance(TimeSpan.FromSeconds(3));
+        Assert.False(AcquireAsync("bob").IsCompleted);
+
+        Task<RateLimitLease> AcquireAsync(string key) =>
+            new ReplicatedRateLimiter(counters, key, Options).AcquireAsync().AsTask();
     }
 
     [Fact]
@@ -119,4 +131,15 @@ public sealed class ReplicatedRateLimiterTests
 
     private ReplicatedRateLimiter Create(ReplicatedRateLimiterOptions options) =>
         new(_group.GetDictionary<string, long>("limits"), "ann", options);
+
+    private sealed class ManualEnvironment : ClientEnvironment
+    {
+        public FakeTimeProvider Clock { get; } = new();
+
+        public override TimeProvider Time => Clock;
+
+        public override bool IsSingleThreaded => true;
+
+        public override ILoggingAdapter GetLogger(IActorRef client, Type source) => NoLogger.Instance;
+    }
 }

@@ -8,18 +8,25 @@ using Raft.Messages;
 namespace Raft.AspNetCore.RateLimiting;
 
 /// <summary>
-/// The circuit breaker that the rate limiters of one group share. After a failure no request waits for the group. One increment
-/// at a time is still sent in the background, and its success ends the outage. Thread-safe.
+/// The circuit breaker that the rate limiters of one group share. After a failure no request waits for the group. One probe
+/// at a time is sent in the background, and its success ends the outage. Thread-safe.
 /// </summary>
 internal sealed class CounterOutage(RaftClient client)
 {
     private static readonly ConditionalWeakTable<RaftClient, CounterOutage> ByClient = [];
 
+    // Only requests cause probes. Without any, a failure soon says nothing about the group.
+    private static readonly TimeSpan FailureMemory = TimeSpan.FromSeconds(2);
+
     private readonly KeyValueClient _store = new(client);
     private readonly LogRateLimiter _logLimiter = new();
     private readonly Lock _logLock = new();
-    private volatile bool _isDown;
+    private long _downUntil;
     private int _isProbing;
+
+    private TimeSpan Now => client.Time.GetElapsedTime(0);
+
+    private bool IsDown => Now.Ticks < Interlocked.Read(ref _downUntil) || Volatile.Read(ref _isProbing) == 1;
 
     public static CounterOutage Of(RaftClient client) => ByClient.GetValue(client, static client => new(client));
 
@@ -27,25 +34,19 @@ internal sealed class CounterOutage(RaftClient client)
     public async Task<KeyValueResult?> TryIncrementAsync(
         KeyIncrement increment, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (!_isDown)
+        if (IsDown && Interlocked.Exchange(ref _isProbing, 1) == 0)
         {
-            return await SendAsync(increment, timeout, cancellationToken);
+            _ = ProbeAsync(increment with { Delta = 0 }, timeout);
         }
 
-        if (Interlocked.Exchange(ref _isProbing, 1) == 1)
-        {
-            return null;
-        }
-
-        var probe = ProbeAsync(increment, timeout);
-        return probe.IsCompleted ? await probe : null;
+        return IsDown ? null : await SendAsync(increment, timeout, cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<KeyValueResult?> ProbeAsync(KeyIncrement increment, TimeSpan timeout)
+    private async Task ProbeAsync(KeyIncrement increment, TimeSpan timeout)
     {
         try
         {
-            return await SendAsync(increment, timeout, CancellationToken.None);
+            await SendAsync(increment, timeout, CancellationToken.None).ConfigureAwait(false);
         }
         finally
         {
@@ -57,14 +58,15 @@ internal sealed class CounterOutage(RaftClient client)
     {
         try
         {
-            var result = await _store.IncrementAsync(increment, timeout, cancellationToken);
-            _isDown = false;
+            var result = await _store.IncrementAsync(increment, timeout, cancellationToken).ConfigureAwait(false);
+            Interlocked.Exchange(ref _downUntil, 0);
             return result;
         }
         catch (RaftRequestException failed)
         {
             // A refusal of one key comes at once, and must not let its sender switch the other keys' limits off.
-            _isDown = failed.Failure is not (InvalidRequest or TooLarge or QuotaExceeded);
+            var isRefusal = failed.Failure is InvalidRequest or TooLarge or QuotaExceeded;
+            Interlocked.Exchange(ref _downUntil, isRefusal ? 0 : (Now + FailureMemory).Ticks);
             Warn(failed.Message);
             return null;
         }
@@ -74,7 +76,7 @@ internal sealed class CounterOutage(RaftClient client)
     {
         lock (_logLock)
         {
-            if (!_logLimiter.ShouldLog(client.Time.GetElapsedTime(0), out _))
+            if (!_logLimiter.ShouldLog(Now, out _))
             {
                 return;
             }

@@ -114,7 +114,8 @@ public sealed class ReplicatedRateLimiter : RateLimiter
             }
         }
 
-        var result = await _group.TryIncrementAsync(_increment with { Delta = permitCount }, _options.Timeout, cancellationToken);
+        var result = await _group.TryIncrementAsync(_increment with { Delta = permitCount }, _options.Timeout, cancellationToken)
+            .ConfigureAwait(false);
         lock (_lock)
         {
             return Decide(permitCount, result is null ? TryGrantAlone(permitCount) : Record(result));

@@ -314,19 +314,22 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
             return unchanged;
         }
 
-        // A permanent key gets the time too, so that a counter which an operator has set cannot block its user for good.
+        // A permanent key gets the time too, so that a counter which an operator has set cannot block its user for good. An
+        // existing key grows by a few bytes at most, and a full quota must not stop its count.
         var timeToLive = timeLeft is null ? increment.TimeToLive : KeyValueCommand.KeepTimeToLive;
+        timeLeft = timeToLive > 0 ? timeToLive : timeLeft;
         if (increment.AddTo(number) is not { } sum)
         {
-            var isRenewed = current is not null && timeToLive > 0
-                && Apply(KeyValueCommand.Renew(increment.Key, timeToLive), checksQuota: true).Refusal is null;
-            timeLeft = isRenewed ? timeToLive : timeLeft;
+            if (current is not null && timeToLive > 0)
+            {
+                Apply(KeyValueCommand.Renew(increment.Key, timeToLive), checksQuota: false);
+            }
+
             return unchanged with { Kind = KeyValueResultKind.OutOfRange, Number = number, TimeToLive = timeLeft };
         }
 
         var put = KeyValueCommand.Put(increment.Key, KeyIncrement.Format(sum)) with { TimeToLive = timeToLive };
-        var result = Apply(in put, checksQuota: true);
-        timeLeft = timeToLive > 0 ? timeToLive : timeLeft;
+        var result = Apply(in put, checksQuota: current is null);
         return result.Refusal is null
             ? result with { Kind = KeyValueResultKind.Incremented, Number = sum, TimeToLive = timeLeft }
             : result;
