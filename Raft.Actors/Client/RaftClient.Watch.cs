@@ -8,7 +8,7 @@ public sealed partial class RaftClient
 {
     private static readonly TimeSpan MaxLeaderPoll = TimeSpan.FromSeconds(1);
 
-    // A silent leader must not hold the caller up for much longer than it asked to wait.
+    // A silent leader must not keep the poll from its successor for long.
     private static readonly TimeSpan LeaderPollMargin = TimeSpan.FromSeconds(0.5);
 
     /// <summary>
@@ -52,10 +52,9 @@ public sealed partial class RaftClient
 
     /// <summary>Long-polls for the changes after a read, for at most a second, and preferably at the leader.</summary>
     /// <exception cref="RaftRequestException">The server has no such changes, or none responded in time.</exception>
-    internal Task<ChangesRead> PollLeaderAsync(
-        long after, ReadOnlyMemory<byte> prefix, TimeSpan maxWait, CancellationToken cancellationToken)
+    internal Task<ChangesRead> PollLeaderAsync(long after, ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
     {
-        var poll = new ReadChanges(after + 1, prefix) { Wait = new[] { maxWait, Settings.WatchWait, MaxLeaderPoll }.Min() };
+        var poll = new ReadChanges(after + 1, prefix) { Wait = new[] { Settings.WatchWait, MaxLeaderPoll }.Min() };
         var request = new ClientRequest(poll, poll.Wait + LeaderPollMargin)
         {
             Poll = new(after, poll.From, Source: default) { PrefersLeader = true },

@@ -247,7 +247,7 @@ public sealed class CoordinationClientTests : CoordinationTest
     }
 
     [Theory]
-    [InlineData(false, 1.1)]
+    [InlineData(false, 10.1)]
     [InlineData(true, 0.2)]
     public async Task Waiter_without_notifications_gets_the_lock_later(bool isPreviousRelease, double seconds)
     {
@@ -260,6 +260,29 @@ public sealed class CoordinationClientTests : CoordinationTest
         await AdvanceAsync(TimeSpan.FromSeconds(seconds));
 
         Assert.True((await waiting.WaitAsync(TimeSpan.FromSeconds(30)))!.Token > held.Token);
+    }
+
+    [Fact]
+    public async Task Many_waiters_of_one_process_share_one_poll()
+    {
+        var connection = Connect();
+        await using var first = ClientOf(Connect(), "a");
+        await using var second = ClientOf(connection, "b");
+        var held = await first.AcquireAsync("door");
+        var turns = Enumerable.Range(0, 500).Select(_ => TakeTurnAsync()).ToList();
+
+        await AdvanceAsync(TimeSpan.FromSeconds(3));
+        Assert.InRange(connection.Reads, 1, 6);
+
+        await held!.DisposeAsync();
+        var tokens = await Task.WhenAll(turns).WaitAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(tokens.Order(), tokens);
+
+        async Task<long> TakeTurnAsync()
+        {
+            await using var turn = await second.AcquireAsync("door", Timeout.InfiniteTimeSpan).ConfigureAwait(false);
+            return turn!.Token;
+        }
     }
 
     [Fact]

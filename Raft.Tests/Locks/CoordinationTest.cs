@@ -79,6 +79,11 @@ public abstract class CoordinationTest
 
     private protected sealed class Connection(CoordinationTest test) : ICoordinationGroup
     {
+        private int _reads;
+
+        /// <summary>The number of reads and polls that were sent.</summary>
+        public int Reads => Volatile.Read(ref _reads);
+
         public bool IsDisconnected { get; set; }
 
         /// <summary>Whether polls fail, as at a server of 0.3.0.</summary>
@@ -121,6 +126,7 @@ public abstract class CoordinationTest
 
         public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
         {
+            Interlocked.Increment(ref _reads);
             await WaitForConnectionAsync(Settings.PollInterval, cancellationToken).ConfigureAwait(false);
             lock (test._log)
             {
@@ -129,24 +135,25 @@ public abstract class CoordinationTest
             }
         }
 
-        public async Task<ImmutableArray<KeyChange>> PollAsync(
-            byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken)
+        public async Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken)
         {
+            Interlocked.Increment(ref _reads);
             if (IsDisconnected || LacksChanges)
             {
-                throw NoResponse();
+                throw LacksChanges ? new RaftRequestException(new InvalidRequest("no feed")) : NoResponse();
             }
 
-            var end = Task.Delay(TimeSpan.FromSeconds(Math.Min(1, maxWait.TotalSeconds)), test.Time, cancellationToken);
+            var end = Task.Delay(TimeSpan.FromSeconds(1), test.Time, cancellationToken);
             var changes = new List<KeyChange>();
+            var next = after + 1;
             while (changes.Count == 0 && !end.IsCompleted)
             {
-                test._feed.Take(after + 1, LosesChanges ? [byte.MaxValue] : key, int.MaxValue, changes, out var more, out _);
+                test._feed.Take(next, LosesChanges ? [byte.MaxValue] : key, int.MaxValue, changes, out var more, out next);
                 await (changes.Count == 0 ? Task.WhenAny(more, end) : Task.CompletedTask).ConfigureAwait(false);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
-            return IsDisconnected ? throw NoResponse() : [.. changes];
+            return IsDisconnected ? throw NoResponse() : new ChangesRead(next, [.. changes]);
         }
 
         private async Task WaitForConnectionAsync(TimeSpan timeout, CancellationToken cancellationToken)

@@ -138,10 +138,13 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
             .AtMost(TimeSpan.FromMilliseconds(request.TimeToLive) / 2)
             .AtMost(settings.RequestTimeout / 2)
             .AtMost(TimeSpan.FromMilliseconds(QueuePositionTtlMs) / 2);
-        var queue = new ResourceWatcher(group, TimeProvider.System, RetryInterval);
+        var grants = new GrantWatcher(group, claim.Owner, TimeProvider.System, RetryInterval);
         while (true)
         {
-            switch (await group.ApplyAsync(acquire, settings.RequestTimeout, aborted))
+            var remaining = waitDeadline.Remaining;
+            var (result, _) = await grants.AcquireAsync(
+                acquire, () => group.ApplyAsync(acquire, settings.RequestTimeout, aborted), remaining, aborted);
+            switch (result)
             {
                 case Granted granted:
                     if (request.Value is { } value
@@ -157,7 +160,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
                 case Held held:
                     await WriteConflictAsync(context, $"'{name}' is held by {request.OwnerNameOf(new LockClaim(held.Owner, 0))}");
                     return false;
-                case Waiting waiting when waitDeadline.Remaining == TimeSpan.Zero:
+                case Waiting waiting when remaining == TimeSpan.Zero:
                     await WriteConflictAsync(
                         context,
                         $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; "
@@ -165,9 +168,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
                                 ? $"retry with the same owner within {QueuePositionTtlMs / 1000} s to keep the queue position"
                                 : "pass the parameter 'owner' to keep the queue position across retries"));
                     return false;
-                case Waiting waiting:
-                    // The next command starts the holder's time to live, and issues the token that it gets.
-                    await queue.WaitForTurnAsync(name, claim, waiting, waitDeadline.Remaining, aborted);
+                case Waiting:
+                    // After a grant, the next command starts the holder's time to live, and issues the token that it gets.
                     break;
                 case var refused:
                     await WriteRefusalAsync(context, refused);

@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using System.Net;
+using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Locks;
@@ -34,9 +34,8 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
     }
 
     /// <inheritdoc />
-    public async Task<ImmutableArray<KeyChange>> PollAsync(
-        byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken) =>
-        (await gateway.PollLeaderAsync(after, key, maxWait, cancellationToken)).Changes;
+    public Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken) =>
+        gateway.PollLeaderAsync(after, key, cancellationToken);
 
     private static ReadOnlySpan<byte> ResultOrThrow(GatewayResponse response) => response is GatewayResponse.Completed completed
         ? completed.Result.Span

@@ -80,10 +80,8 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         : _client.Value.VerifyReplicasAsync(source, cancellationToken: aborted);
 
     /// <inheritdoc cref="RaftClient.PollLeaderAsync"/>
-    public Task<ChangesRead> PollLeaderAsync(long after, byte[] prefix, TimeSpan maxWait, CancellationToken aborted) =>
-        _stopped.IsCompleted
-            ? throw new RaftRequestException(Stopped)
-            : _client.Value.PollLeaderAsync(after, prefix, maxWait, aborted);
+    public Task<ChangesRead> PollLeaderAsync(long after, byte[] prefix, CancellationToken aborted) =>
+        _stopped.IsCompleted ? throw new RaftRequestException(Stopped) : _client.Value.PollLeaderAsync(after, prefix, aborted);
 
     /// <summary>Returns the local node's status, or the reason why it is unavailable.</summary>
     public async Task<(RaftStatus? Status, string? Reason)> StatusAsync(Deadline deadline, CancellationToken aborted)

@@ -31,7 +31,6 @@ public sealed class CoordinationClient : IAsyncDisposable
     private readonly Func<string> _newName;
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingReleases _releases = new();
-    private readonly ResourceWatcher _watcher;
 
     // Ensures that only one caller at a time starts a new incarnation.
     private readonly SemaphoreSlim _startLock = new(1);
@@ -54,7 +53,6 @@ public sealed class CoordinationClient : IAsyncDisposable
         _settings = settings.Validate();
         _time = time;
         _newName = newName;
-        _watcher = new ResourceWatcher(group, time, settings.PollInterval);
     }
 
     internal TimeProvider Time => _time;
@@ -108,16 +106,12 @@ public sealed class CoordinationClient : IAsyncDisposable
 
                     var acquire = new Acquire(
                         name, claim.Owner, claim.Ticket, remaining > TimeSpan.Zero, permits, incarnation.Number);
-                    var result = await ApplyAsync(acquire, cancellationToken).ConfigureAwait(false);
-                    if (result is Waiting waiting && remaining > TimeSpan.Zero)
-                    {
-                        var token = await _watcher.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken)
-                            .ConfigureAwait(false);
+                    var (result, token) = await incarnation.Grants
+                        .AcquireAsync(acquire, () => ApplyAsync(acquire, cancellationToken), remaining, cancellationToken)
+                        .ConfigureAwait(false);
 
-                        // Only the command finds out whether an owner that was not renewed meanwhile still exists.
-                        result = token is not null && !incarnation.IsExpired ? new Granted(token.Value) : result;
-                    }
-
+                    // Only the command finds out whether an owner that was not renewed meanwhile still exists.
+                    result = token is not null && !incarnation.IsExpired ? new Granted(token.Value) : result;
                     switch (result)
                     {
                         case Granted granted:
@@ -202,7 +196,7 @@ public sealed class CoordinationClient : IAsyncDisposable
                 yield return current;
             }
 
-            await _watcher.WaitForHoldersAsync(name, current, cancellationToken).ConfigureAwait(false);
+            await WaitForHoldersAsync(name, current, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -286,6 +280,20 @@ public sealed class CoordinationClient : IAsyncDisposable
             {
                 await Task.Delay(_settings.PollInterval, _time).ConfigureAwait(false);
             }
+        }
+    }
+
+    /// <summary>Waits until the holders may differ from those that were read.</summary>
+    private async Task WaitForHoldersAsync(string name, ResourceInfo read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _group.PollAsync(LockChanges.KeyOfHolders(name), read.Revision, cancellationToken).ConfigureAwait(false);
+        }
+        catch (RaftRequestException)
+        {
+            // The next read finds the change.
+            await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
         }
     }
 

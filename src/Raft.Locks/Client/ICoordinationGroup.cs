@@ -5,20 +5,26 @@ namespace Raft.Locks.Client;
 /// <summary>The operations that a lock owner performs on a coordination group.</summary>
 internal interface ICoordinationGroup
 {
+    /// <summary>Whether callers must continue on the thread that delivers their response, as in the simulation.</summary>
+    bool IsSingleThreaded => false;
+
     /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
     Task<CoordinationResult> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken);
 
     /// <exception cref="RaftRequestException">The group did not respond.</exception>
     Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken);
 
-    /// <summary>Long-polls once for the changes of a key of <see cref="LockChanges"/> after a revision.</summary>
+    /// <summary>Long-polls for about a second for the changes of a key of <see cref="LockChanges"/> after a revision.</summary>
     /// <exception cref="RaftRequestException">The server is unavailable, or lacks those changes, as 0.3.0 does.</exception>
-    Task<ImmutableArray<KeyChange>> PollAsync(byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken);
+    Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken);
 }
 
 /// <summary>An <see cref="ICoordinationGroup"/> that sends its requests through a <see cref="RaftClient"/>.</summary>
 internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
 {
+    /// <inheritdoc />
+    public bool IsSingleThreaded => client.Environment.IsSingleThreaded;
+
     /// <inheritdoc />
     public async Task<CoordinationResult> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
@@ -41,9 +47,8 @@ internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
     }
 
     /// <inheritdoc />
-    public async Task<ImmutableArray<KeyChange>> PollAsync(
-        byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken) =>
-        (await client.PollLeaderAsync(after, key, maxWait, cancellationToken).ConfigureAwait(false)).Changes;
+    public Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken) =>
+        client.PollLeaderAsync(after, key, cancellationToken);
 
     private static ReadOnlySpan<byte> BytesOf(object? result) => result switch
     {

@@ -24,6 +24,7 @@ internal sealed class OwnerIncarnation : IAsyncDisposable
         _time = time;
         Name = name;
         Number = number;
+        Grants = new GrantWatcher(group, name, time, settings.PollInterval);
         _lastRenewalSentAt = sent;
 
         // The timer only notifies waiters. IsExpired reads the clock, so it is correct even if the timer fires late.
@@ -37,6 +38,8 @@ internal sealed class OwnerIncarnation : IAsyncDisposable
 
     /// <summary>The incarnation number that the group assigned; see <see cref="Acquire.Incarnation"/>.</summary>
     public long Number { get; }
+
+    public GrantWatcher Grants { get; }
 
     /// <summary>A token that is canceled when this incarnation ends.</summary>
     public CancellationToken ExpiredToken { get; }

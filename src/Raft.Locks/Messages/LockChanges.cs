@@ -1,16 +1,15 @@
-using System.Buffers.Binary;
 using Raft.Actors.Protocol.Primitives;
 
 namespace Raft.Locks.Messages;
 
 /// <summary>
-/// The changes that a <see cref="Coordinator"/> publishes to watches. They only wake their readers, which also read the
-/// resource now and then, so a server may lose them.
+/// The changes that a <see cref="Coordinator"/> publishes to watches. They only wake their readers, which also ask the
+/// group now and then, so a server may lose them.
 /// </summary>
 internal static class LockChanges
 {
     private const byte HoldersKind = 1;
-    private const byte ClaimKind = 2;
+    private const byte GrantsKind = 2;
 
     /// <summary>The key that changes with a resource's holders or their values.</summary>
     public static byte[] KeyOfHolders(string name)
@@ -21,14 +20,12 @@ internal static class LockChanges
         return writer.ToArray();
     }
 
-    /// <summary>The key that changes when a queued claim is granted. No such key is a prefix of another.</summary>
-    public static byte[] KeyOf(string name, LockClaim claim)
+    /// <summary>The key that changes when a queued claim of an owner is granted. No key is a prefix of another.</summary>
+    public static byte[] KeyOfGrants(string owner)
     {
         var writer = new WireWriter(0);
-        writer.Byte(ClaimKind);
-        writer.Text(name);
-        writer.Text(claim.Owner);
-        writer.Signed(claim.Ticket);
+        writer.Byte(GrantsKind);
+        writer.Text(owner);
         return writer.ToArray();
     }
 
@@ -36,11 +33,17 @@ internal static class LockChanges
 
     public static KeyChange Granted(string name, Holder holder)
     {
-        var token = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(token, holder.Token);
-        return new KeyChange(0, KeyOf(name, holder.Claim), token);
+        var writer = new WireWriter(0);
+        writer.Text(name);
+        writer.Signed(holder.Claim.Ticket);
+        writer.Signed(holder.Token);
+        return new KeyChange(0, KeyOfGrants(holder.Claim.Owner), writer.ToArray());
     }
 
-    /// <summary>Returns the fencing token of a change from <see cref="Granted"/>.</summary>
-    public static long TokenOf(KeyChange grant) => BinaryPrimitives.ReadInt64LittleEndian(grant.Value!.Value.Span);
+    /// <summary>Decodes a change from <see cref="Granted"/>.</summary>
+    public static (string Name, long Ticket, long Token) ReadGrant(KeyChange grant)
+    {
+        var reader = new WireReader(grant.Value!.Value);
+        return (reader.Text(), reader.Signed(), reader.Signed());
+    }
 }

@@ -55,24 +55,23 @@ internal sealed class HttpStyleLocks(
     private async Task<AcquiredLock?> AcquireAsync(Acquire acquire, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = process.GetTimestamp();
-        var waitQueue = new ResourceWatcher(group, process, settings.PollInterval);
+        var grants = new GrantWatcher(group, acquire.Owner, process, settings.PollInterval);
         while (true)
         {
             var sent = process.GetTimestamp();
-            var response = await SendAsync(acquire, cancellationToken).ConfigureAwait(false);
+            var left = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout - process.GetElapsedTime(startedAt);
+            var (response, _) = await grants
+                .AcquireAsync(acquire, () => SendAsync(acquire, cancellationToken), left, cancellationToken)
+                .ConfigureAwait(false);
             if (response is Granted granted)
             {
                 return Hold(acquire, granted.Token, sent);
             }
 
-            var left = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout - process.GetElapsedTime(startedAt);
-            if (response is not Waiting waiting || left <= TimeSpan.Zero)
+            if (response is not Waiting || left <= TimeSpan.Zero)
             {
                 return null;
             }
-
-            await waitQueue.WaitForTurnAsync(acquire.Name, new LockClaim(acquire.Owner, 0), waiting, left, cancellationToken)
-                .ConfigureAwait(false);
         }
     }
 

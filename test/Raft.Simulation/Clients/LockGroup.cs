@@ -31,6 +31,8 @@ internal sealed class LockGroup(
     /// <summary>Called when a time to live has passed since the process sent its last acknowledged renewal.</summary>
     public Action? RenewalsLapsed { get; set; }
 
+    public bool IsSingleThreaded => true;
+
     /// <summary>Whether the process is partitioned from the group in both directions.</summary>
     public bool IsPartitioned { get; set; }
 
@@ -78,8 +80,7 @@ internal sealed class LockGroup(
     }
 
     /// <summary>Fails as a server of 0.3.0 does. The product simulation's lock groups have the notifications.</summary>
-    public Task<ImmutableArray<KeyChange>> PollAsync(
-        byte[] key, long after, TimeSpan maxWait, CancellationToken cancellationToken) =>
+    public Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken) =>
         throw new RaftRequestException(new InvalidRequest("this server's state machine does not publish changes"));
 
     /// <summary>

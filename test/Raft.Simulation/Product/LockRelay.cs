@@ -5,11 +5,10 @@ namespace Raft.Simulation.Product;
 
 /// <summary>
 /// Passes a lock through a queue of waiters in different processes. They get it in order, and once the faults have ended, sooner
-/// than any of them would read the lock again.
+/// than any of them would ask again.
 /// </summary>
 internal sealed class LockRelay(LockService service, CoordinationClient first, IReadOnlyList<CoordinationClient> waiters)
 {
-    // A waiter's poll lasts for a second.
     private static readonly TimeSpan PromptHandOver = TimeSpan.FromSeconds(0.25);
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
