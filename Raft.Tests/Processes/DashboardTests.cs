@@ -118,6 +118,40 @@ public sealed class DashboardTests(ITestOutputHelper output)
     }
 
     [BrowserFact]
+    public async Task Membership_change_is_refused_if_the_members_changed_after_its_dialog_opened()
+    {
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var others = group.Hosts.Where(host => host != leader).ToArray();
+        await using var browser = await DashboardBrowser.OpenAsync(leader.Options.Http);
+        await browser.AwaitTextAsync("#verdict", "healthy");
+        var row = $"tr:has([aria-label='Remove: {others[0].Id}'])";
+
+        await browser.ClickAsync("Demote", row);
+        await browser.AwaitCountAsync("dialog", 1);
+        Assert.Equal(200, (await leader.Client.AdministerAsync(HttpMethod.Post, $"/members/{others[1].Id}/demote")).Status);
+        await browser.ConfirmAsync();
+        Assert.Contains("have changed meanwhile", await browser.AwaitTextAsync(".members .notice", "Dismiss"), Ordinal);
+
+        // With the index, the leader also refuses a request that another change overtakes.
+        var url = new TaskCompletionSource<string>();
+        browser.Page.Request += (_, sent) =>
+        {
+            if (sent.Request.Method == HttpMethod.Post)
+            {
+                url.TrySetResult(sent.Request.Url);
+            }
+        };
+        await browser.AwaitTextAsync("#members", "nonvoter");
+        await browser.ClickAsync("Demote", row);
+        await browser.ConfirmAsync();
+        await browser.AwaitTextAsync(".members .done", $"{others[0].Id} was demoted");
+        Assert.Matches(@"\?previous=[1-9]", await url.Task);
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
     public async Task Log_of_a_restarted_server_is_not_charted_as_traffic()
     {
         using var group = new HostGroup(output);

@@ -19,11 +19,24 @@ function actionOf(id) {
   return memberActions.get(id);
 }
 
+const describeMembers = members => members.map(({ id, address, votes }) => `${id} ${address} ${votes}`).sort().join();
+
+// Returns the index of the configuration on which the user decided, so that the leader refuses to change a later one.
+async function findConfigurationIndex(group) {
+  const { index, servers } = await request('GET', groupPath(group.group, 'members'), {});
+  const members = servers.map(server => ({ ...server, votes: server.suffrage === 'voter' }));
+  if (describeMembers(members) !== describeMembers(group.members)) {
+    throw new Error(`The members of ${group.group} have changed meanwhile, so nothing was done. Check them, and try again.`);
+  }
+  return index;
+}
+
 function run(action, group, { verb, question, method = 'POST', path, parameters, pending, result }) {
   return action.run(async report => {
     if (!await confirm(question, verb)) return null;
     report(pending);
-    await request(method, groupPath(group.group, path), { parameters, timeoutMs });
+    const previous = path === 'leader' ? null : await findConfigurationIndex(group);
+    await request(method, groupPath(group.group, path), { parameters: { ...parameters, previous }, timeoutMs });
     return done(result);
   });
 }
