@@ -169,6 +169,21 @@ public sealed class DashboardViewTests
     }
 
     [BrowserFact]
+    public async Task Filter_that_was_not_submitted_is_discarded_when_a_link_loads_the_list()
+    {
+        await using var app = await StartAsync();
+        await app.ApplyAsync(Enumerable.Range(10, 29).Select(static number => new Plan($"renew/{number}")));
+        await using var browser = await DashboardBrowser.OpenAsync(app.Root, "data.html?view=timers&prefix=renew");
+
+        await browser.TypeAsync("[name=prefix]", "renew/17");
+        await browser.ClickAsync("Next page");
+        await browser.AwaitCountAsync("#items tr", 4);
+
+        Assert.Equal("renew", await browser.EvaluateAsync<string>("document.querySelector('[name=prefix]').value"));
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
     public async Task Links_keep_the_group_and_connect_events_with_snapshots()
     {
         await using var app = await StartAsync();

@@ -15,6 +15,11 @@ export function typedParameters(route) {
   return { ...route.parameters, ...form && Object.fromEntries(new FormData(form)) };
 }
 
+/** Discards what was typed but not submitted, which would pass for the filters of the list below it. */
+export function resetFilters(route) {
+  for (const input of document.querySelectorAll('#filters input')) input.value = route.filters[input.name] ?? '';
+}
+
 function filterForm(route) {
   const onsubmit = event => {
     event.preventDefault();

@@ -9,7 +9,7 @@ import { findDenial, signInForm } from '../shared/sign-in.js';
 import { leaderOf, readSurvey, surveyPolling } from '../shared/survey.js';
 import { entities } from './entities.js';
 import { keys } from './keys.js';
-import { listSection } from './list.js';
+import { listSection, resetFilters } from './list.js';
 import { locks } from './locks.js';
 import { link, onNavigation, readLocation } from './route.js';
 import { tables } from './tables.js';
@@ -67,6 +67,7 @@ async function show(groups) {
   list.clear();
   if (route.group !== previous?.group) [summary, survey].forEach(resource => resource.clear());
   if (!route.view) return;
+  resetFilters(route);
   if (!survey.value) survey.refresh();
   await reload();
 }
