@@ -5,7 +5,7 @@ internal static class ActorResolution
 {
     /// <summary>
     /// Returns the actor that has a path now. Akka.Remote caches resolved strings per thread, and would keep returning its
-    /// stopped predecessor (findings/akka-resolves-a-stopped-actor.sh).
+    /// stopped predecessor (test/Workarounds/akka-resolves-a-stopped-actor.sh).
     /// </summary>
     public static IActorRef ResolveCurrent(this IActorRefProvider provider, string path)
     {

@@ -7,7 +7,7 @@ namespace Raft.Actors.Common.Dispatch;
 /// <summary>
 /// Creates the temporary paths to which other processes respond. Akka.NET numbers its temporary actors from the same start in
 /// every process, so after a restart, a late response to the previous process would complete an unrelated request
-/// (findings/akka-ask-answered-by-a-previous-process.sh). Use <c>Ask</c> only for a request that stays in this process.
+/// (test/Workarounds/akka-ask-answered-by-a-previous-process.sh). Use <c>Ask</c> only for a request that stays in this process.
 /// </summary>
 internal static class ResponsePaths
 {

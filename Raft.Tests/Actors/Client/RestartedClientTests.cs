@@ -5,7 +5,7 @@ namespace Raft.Tests.Actors.Client;
 
 /// <summary>
 /// Tests that a process cannot mistake a late response to its predecessor at the same address for its own
-/// (findings/akka-ask-answered-by-a-previous-process.sh).
+/// (test/Workarounds/akka-ask-answered-by-a-previous-process.sh).
 /// </summary>
 public sealed class RestartedClientTests
 {
