@@ -51,7 +51,7 @@ public sealed partial class SnippetTests
     }
 
     private static bool IsForUsers(string file) => file.EndsWith(".md", StringComparison.Ordinal)
-        && file.Split('/') is not (["CONTRIBUTING.md"] or ["docs", "internals", ..] or ["findings", ..]);
+        && file.Split('/') is not (["CONTRIBUTING.md"] or ["docs", "internals", ..]);
 
     private static IEnumerable<Snippet> SnippetsOf(string page)
     {

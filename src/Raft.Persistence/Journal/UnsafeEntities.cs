@@ -34,7 +34,8 @@ internal static class UnsafeEntities
         }
     }
 
-    // Akka takes the default value of the data's type for "unchanged" (test/Workarounds/akka-persistent-fsm-ignores-default-data.sh).
+    // Akka takes the default value of the data's type for "unchanged"
+    // (test/Workarounds/akka-persistent-fsm-ignores-default-data.sh).
     private static void CheckData(Type actorType, Type dataType)
     {
         if (dataType.IsValueType && Nullable.GetUnderlyingType(dataType) is null)

@@ -8,8 +8,8 @@ namespace Raft.Tables.Timers;
 /// </summary>
 /// <remarks>
 /// Cronos relies on .NET to recognize skipped and repeated times, which fails if a zone's saving is negative
-/// (test/Workarounds/cronos-next-run-is-not-later-in-dublin.sh). So Cronos matches only the calendar here, and the zone supplies only its
-/// offset at an instant. Private members count in seconds since the Unix epoch.
+/// (test/Workarounds/cronos-next-run-is-not-later-in-dublin.sh). So Cronos matches only the calendar here, and the zone
+/// supplies only its offset at an instant. Private members count in seconds since the Unix epoch.
 /// </remarks>
 internal sealed class CronSchedule
 {
