@@ -143,7 +143,7 @@ public sealed class PersistenceHostingTests : IDisposable
             ["raft.persistence.events 2 stored", "raft.persistence.events 1 rejected", "raft.persistence.events 1 conflict"],
             measured.Where(static line => line.Contains(".events")));
         Assert.Equal(
-            RepositoryFiles.Lines("docs/operations/monitoring.md").Where(static line => line.Contains("| `raft.persistence."))
+            RepositoryFiles.Lines("docs/reference/metrics.md").Where(static line => line.Contains("| `raft.persistence."))
                 .Select(static line => line.Split('`')[1]).Order(),
             measured.Select(static line => line.Split(' ')[0]).Distinct().Order());
 

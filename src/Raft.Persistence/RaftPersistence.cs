@@ -14,7 +14,7 @@ public static class RaftPersistence
     /// <summary>The snapshot store's plugin id.</summary>
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.raft";
 
-    /// <summary>The name of the plugins' meter (docs/operations/monitoring.md).</summary>
+    /// <summary>The name of the plugins' meter (docs/reference/metrics.md).</summary>
     public const string MeterName = EntityMetrics.MeterName;
 
     /// <summary>

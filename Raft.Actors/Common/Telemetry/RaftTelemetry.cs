@@ -1,7 +1,7 @@
 namespace Raft;
 
 /// <summary>
-/// The names under which the library publishes its metrics and traces. See docs/operations/monitoring.md for the list of
+/// The names under which the library publishes its metrics and traces. See docs/reference/metrics.md for the list of
 /// instruments and spans.
 /// </summary>
 /// <example>

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Actors.Startup;
 using Raft.AspNetCore.Requests;
@@ -39,6 +40,8 @@ internal sealed class HttpApiFixture : IAsyncDisposable
 
     /// <summary>The memory budget for large requests and responses.</summary>
     public MemoryBudget Memory => _application.Services.GetRequiredService<MemoryBudget>();
+
+    public IEndpointRouteBuilder Routes => _application;
 
     public static RaftStatus Status => new(
         "kv", new ServerId("n1"), RaftRole.Follower, 3, default, new ServerId("n2"), "akka.tcp://raft@127.0.0.1:4054", 7, 7, 1, 8,

@@ -6,7 +6,6 @@ using Raft.Host.Security;
 using Raft.Host.Settings;
 using Raft.Locks;
 using Raft.Settings;
-using Raft.Tests.Documentation;
 using Raft.Tests.Host.Http;
 using Raft.Tests.Infrastructure;
 
@@ -26,10 +25,25 @@ public sealed class HttpAccessTests
 
     private static readonly ImmutableArray<string?> Columns = [null, "reader", "writer", "operator"];
 
-    /// <summary>Checks every cell of the permission table in docs/operations/security.md.</summary>
+    // Requests, with the first of the columns that may send them. They are written out, so that a changed route cannot change
+    // them too, as it does docs/reference/routes.md.
+    private static readonly (string? FirstAllowed, string Requests)[] Permissions =
+    [
+        (null, "GET /health/live, GET /health/ready, GET /"),
+        ("reader", "GET /kv/a, GET /kv?prefix=a, GET /watch, GET /quota, GET /dictionaries, GET /openapi.json"),
+        ("reader", "GET /locks/a"),
+        ("reader", "GET /dashboard, GET /status, GET /cluster, GET /groups, GET /health, GET /members, GET /metrics"),
+        ("writer", "PUT /kv/a, PATCH /kv/a, POST /kv/a?add=1, DELETE /kv/a, POST /kv, DELETE /kv?prefix=a"),
+        ("writer", "POST /import, POST /sessions, PUT /sessions/7, DELETE /sessions/7"),
+        ("writer", "POST /locks/a, PUT /locks/a?owner=a, DELETE /locks/a?owner=a, POST /counters/a"),
+        ("operator", "PUT /members/n4?address=h:1, DELETE /members/n2, POST /members/n2/demote, POST /leader"),
+        ("operator", "POST /snapshots, POST /entries/7/skip?term=1, POST /verify"),
+        ("operator", "GET /locks, GET /log, PUT /log?level=info, GET /settings, PUT /quota?size=1GiB"),
+    ];
+
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Permissions_match_the_documented_table()
+    public async Task Each_role_may_send_only_its_requests()
     {
         var nodeRequests = 0;
         await using var fixture = await HttpApiFixture.StartAsync(
@@ -50,19 +64,17 @@ public sealed class HttpAccessTests
             ]);
 
         var cells = 0;
-        foreach (var row in RepositoryFiles.Lines("docs/operations/security.md")
-            .SkipWhile(static line => line != "| request | anonymous | `read` | `write` | `operate` |").Skip(2)
-            .TakeWhile(static line => line.StartsWith('|')))
+        foreach (var (firstAllowed, requests) in Permissions)
         {
-            var parts = row.Split('|', StringSplitOptions.TrimEntries)[1..^1];
-            foreach (var request in parts[0].Split(',', StringSplitOptions.TrimEntries))
+            foreach (var request in requests.Split(", "))
             {
                 for (var column = 0; column < Columns.Length; column++, cells++)
                 {
                     var before = nodeRequests;
-                    var (status, body) = await SendAsync(fixture.Client, request.Trim('`'), Columns[column]);
+                    var (status, body) = await SendAsync(fixture.Client, request, Columns[column]);
                     var refused = status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden;
-                    Assert.True(refused == (parts[column + 1] == "no"), $"{request} as {Columns[column]}: {status} {body}");
+                    var isAllowed = column >= Columns.IndexOf(firstAllowed);
+                    Assert.True(refused != isAllowed, $"{request} as {Columns[column]}: {status} {body}");
                     if (refused)
                     {
                         Assert.Equal(Columns[column] is null, status == HttpStatusCode.Unauthorized);

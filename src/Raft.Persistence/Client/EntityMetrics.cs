@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>The metrics of a process's persistence plugins; see docs/operations/monitoring.md.</summary>
+/// <summary>The metrics of a process's persistence plugins; see docs/reference/metrics.md.</summary>
 internal sealed class EntityMetrics(string group)
 {
     public const string MeterName = "Raft.Persistence";

@@ -43,15 +43,6 @@ public sealed class MetricNamesTests
         }
     }
 
-    [Fact]
-    public void Documentation_lists_every_metric() => Assert.Equal(
-        RepositoryFiles.Lines("Raft.Tests/Actors/Common/Telemetry/Golden/metrics.txt").Select(static line => line.Split(' ')[0]),
-        RepositoryFiles.Lines("docs/operations/monitoring.md")
-            .TakeWhile(static line => line != "## Traces")
-            .Where(static line => line.StartsWith("| `raft.", StringComparison.Ordinal))
-            .Select(static line => line.Split('`')[1])
-            .Order(StringComparer.Ordinal));
-
     private static string KindOf(Instrument instrument) => instrument.GetType().Name.Split('`')[0] switch
     {
         "ObservableGauge" => "gauge",
