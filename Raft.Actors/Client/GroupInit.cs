@@ -2,7 +2,7 @@ using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Actors.Client;
 
-/// <summary>Ends the wait of new groups (docs/internals/architecture.md, A new group waits).</summary>
+/// <summary>Ends the wait of new groups (docs/internals/membership.md, A new group waits).</summary>
 internal static class GroupInit
 {
     private static readonly TimeSpan OpenPollInterval = TimeSpan.FromMilliseconds(20);

@@ -8,7 +8,7 @@ public sealed partial class RaftClient
 
     /// <summary>
     /// Starts a consistency check that compares the state of all replicas, and waits for its result
-    /// (docs/operations/troubleshooting.md).
+    /// (docs/operations/state-faults.md).
     /// </summary>
     /// <param name="source">
     /// The server whose state is trusted if no state has a majority; none by default. See

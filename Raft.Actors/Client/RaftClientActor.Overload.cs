@@ -1,7 +1,7 @@
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Load shedding (docs/reference/messages.md, Load shedding). An overloaded leader admits about a second of work, and the other
+/// Load shedding (docs/reference/clients.md, Load shedding). An overloaded leader admits about a second of work, and the other
 /// commands wait here. A command that is sent too late ends with an unknown outcome, so the client refuses it instead.
 /// </summary>
 internal sealed partial class RaftClientActor

@@ -41,7 +41,7 @@ internal static class LostMajority
         return $"no leader can be elected: {lost} restarted with an empty disk and cannot vote, and {survivors} alone "
             + $"{(intact.Length == 1 ? "is" : "are")} not a majority. Stop {survivors}. On the server with the longest log, run "
             + $"'offline recover --servers {servers} --yes' with its configuration. Start {survivors} again, and run {adds} "
-            + "(docs/operations/troubleshooting.md, Lost quorum)";
+            + "(docs/operations/lost-servers.md, Lost quorum)";
     }
 
     private static string Names(DiscoveredServer[] servers) =>

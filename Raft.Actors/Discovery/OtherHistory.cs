@@ -3,7 +3,7 @@ namespace Raft.Actors.Discovery;
 /// <summary>Detects a server whose log has entries that its group's current history lacks, or the other way round.</summary>
 internal static class OtherHistory
 {
-    private const string Page = "(docs/operations/troubleshooting.md, Two histories)";
+    private const string Page = "(docs/operations/lost-servers.md, Two histories)";
 
     /// <summary>Returns what an operator must know and do about another history, or null if there is none.</summary>
     /// <param name="status">This server's status.</param>

@@ -22,5 +22,5 @@ internal sealed record SettingsChanged(RaftSettings Settings);
 internal sealed record FilesLost(string Loss)
 {
     public string Reason => $"{Loss}, so its memory may be the last copy of the state. Do not restart it while the group has no "
-        + "leader; first save the state with 'raftctl backup create --stale' (docs/operations/troubleshooting.md, Lost files)";
+        + "leader; first save the state with 'raftctl backup create --stale' (docs/operations/lost-servers.md, Lost files)";
 }

@@ -10,7 +10,7 @@ namespace Raft.Actors.Node;
 /// A lagging server may not know the current members. It must still follow and vote for servers that were added in the
 /// meantime, or a group in which most servers lag could never elect a leader again (dissertation 4.1). It therefore accepts
 /// messages from unknown servers, but only while it has no live leader, and only messages that carry a log position to
-/// compare with its own: AppendEntries and vote requests. See docs/internals/architecture.md, Membership.
+/// compare with its own: AppendEntries and vote requests. See docs/internals/membership.md, Membership.
 /// <para>The identities in a header distinguish groups of the same name, and a server's current journal from a lost one. A
 /// server without a group identity may send responses, because a leader has to catch it up; the only requests it may send are
 /// those that bootstrap the group.</para>

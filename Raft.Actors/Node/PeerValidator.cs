@@ -70,7 +70,7 @@ internal sealed class PeerValidator(NodeState state, NodeOutput output)
         {
             output.Logger.Error(
                 "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
-                + "(docs/operations/troubleshooting.md, Broken safety)",
+                + "(docs/operations/lost-servers.md, Broken safety)",
                 state.Name, message.GetType().Name, violation.Message);
         }
     }

@@ -4,7 +4,7 @@ using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node;
 
-/// <summary>Journal writes and their failure handling (docs/internals/architecture.md, Durability).</summary>
+/// <summary>Journal writes and their failure handling (docs/internals/storage.md, Durability).</summary>
 internal sealed partial class RaftNode
 {
     /// <summary>

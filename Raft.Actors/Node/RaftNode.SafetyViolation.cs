@@ -57,7 +57,7 @@ internal sealed partial class RaftNode
         _state.Safety.RecordViolation(reason);
         _logger.Error(
             "{Server} excluded itself from its group because the group's safety is broken: {Reason}. It stays excluded until "
-            + "an operator readmits it (docs/operations/troubleshooting.md, Broken safety)",
+            + "an operator readmits it (docs/operations/lost-servers.md, Broken safety)",
             PersistenceId, reason);
         _snapshots.Abandon("the server is excluded from its group");
         FailAllPending();

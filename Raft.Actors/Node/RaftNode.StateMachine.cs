@@ -61,7 +61,7 @@ internal sealed partial class RaftNode
     {
         _logger.Error(
             "{Server} stopped using its on-disk state and waits for the leader's: {Reason}. Keep the files: after a forced "
-                + "recovery they may be the last copy (docs/guide/low-level-state-machines.md, Failures)",
+                + "recovery they may be the last copy (docs/guide/state-on-disk.md, Failures)",
             PersistenceId, invalidated.Reason);
         _machine.MarkStateMissing();
         if (_state.Role != RaftRole.Follower)

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node;
 
 /// <summary>
 /// Runs what a server does beside Raft to protect its data: consistency checks and isolation, the data check of a release, the
-/// repair of its storage, and the watch on its disk space (docs/internals/recovery.md). Raft's rules see only the result, which
+/// repair of its storage, and the watch on its disk space (docs/internals/integrity.md). Raft's rules see only the result, which
 /// is the server's <see cref="Eligibility"/>.
 /// </summary>
 /// <remarks>A parameter <c>leader</c> is the leader role, or null if this server does not lead.</remarks>

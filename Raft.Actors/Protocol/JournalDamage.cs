@@ -8,7 +8,7 @@ internal static class JournalDamage
 {
     /// <summary>The advice for any unusable journal. A server cannot know whether another one still has its data.</summary>
     public const string Remedy =
-        "keep this server's files, which may be the last copy, and see docs/operations/troubleshooting.md, Corrupt journal";
+        "keep this server's files, which may be the last copy, and see docs/operations/lost-servers.md, Corrupt journal";
 
     // InvalidDataException is sealed, so it is tagged instead of subclassed.
     public static InvalidDataException Error(string description) =>

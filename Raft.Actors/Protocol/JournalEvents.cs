@@ -2,7 +2,7 @@ namespace Raft.Actors.Protocol;
 
 /// <summary>
 /// An event that a node writes to its journal. The journal is the node's only source of truth
-/// (docs/internals/architecture.md, Durability).
+/// (docs/internals/storage.md, Durability).
 /// </summary>
 internal interface IJournalEvent;
 

@@ -2,7 +2,7 @@ namespace Raft.Actors.Protocol;
 
 /// <summary>
 /// Identifies a transaction. Each transaction also carries the ID of its predecessor, and is applied only directly after that one
-/// (docs/internals/architecture.md, The chain of transactions).
+/// (docs/internals/applying.md, The chain of transactions).
 /// </summary>
 /// <param name="Term">The term of the leader that evaluated the transaction.</param>
 /// <param name="Counter">A number that this leader never uses again, also if the transaction is discarded.</param>

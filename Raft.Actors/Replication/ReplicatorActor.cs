@@ -255,7 +255,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _logger.Error(
                     "{Group}: {Follower} lost entries that it had acknowledged as durable: its disk lost them or was rolled "
                     + "back. They will be resent, and it does not count toward any majority until it has the whole log; check "
-                    + "its disk (docs/operations/troubleshooting.md)",
+                    + "its disk (docs/operations/lost-servers.md)",
                     _link.Group, _link.Follower);
                 BackOff();
                 break;

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Architecture;
 
-/// <summary>Tests that the transport stays behind <see cref="IRemoting"/> (docs/internals/architecture.md, Transport).</summary>
+/// <summary>Tests that the transport stays behind <see cref="IRemoting"/> (docs/internals/transport.md).</summary>
 public sealed class TransportSeamTests
 {
     private static readonly string[] Core = ["Protocol", "Storage", "StateMachine", "Replication", "Node"];

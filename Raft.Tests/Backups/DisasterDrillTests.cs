@@ -9,7 +9,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Backups;
 
-/// <summary>Follows docs/operations/backup.md from a backup of five loaded servers to a restore onto three new ones.</summary>
+/// <summary>Follows docs/operations/restore.md from a backup of five loaded servers to a restore onto three new ones.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable

@@ -11,7 +11,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Commands;
 
-/// <summary>Follows docs/operations/backup.md with <c>raftctl</c>, against an application in this process.</summary>
+/// <summary>Follows docs/operations/restore.md with <c>raftctl</c>, against an application in this process.</summary>
 [Trait("Category", LongTest.Category)]
 public sealed class ArchiveCommandTests : IDisposable
 {

@@ -77,7 +77,7 @@ public sealed class BankExample
         Assert.Equal(6, group.Apply(new Deposit("ann", 1)).Balance);
     }
 
-    // docs/guide/state-machines.md: group
+    // docs/guide/testing.md: group
     [Fact]
     public void No_deposit_is_lost_with_a_leader()
     {
@@ -93,7 +93,7 @@ public sealed class BankExample
         Assert.Equal(7, group.ReadFrom(first, new GetBalance("bob")));
     }
 
-    // docs/guide/state-machines.md: simulation
+    // docs/guide/testing.md: simulation
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -106,5 +106,5 @@ public sealed class BankExample
         return random.Next(3) == 0 ? new Withdraw(account, random.Next(100)) : new Deposit(account, random.Next(100));
     }
 
-    // docs/guide/state-machines.md: end
+    // docs/guide/testing.md: end
 }

@@ -67,7 +67,7 @@ public sealed class LibraryExample
         Task SendAsync(string to, string text, string idempotencyKey, CancellationToken cancellationToken);
     }
 
-    // docs/guide/state-machines.md: timer test
+    // docs/guide/testing.md: timer test
     [Fact]
     public void A_reader_is_reminded_although_the_leader_dies()
     {
@@ -78,7 +78,7 @@ public sealed class LibraryExample
         Assert.Equal(new Reminder("ann", "Emma"), Assert.Single(group.GetDelivered<Reminder>()).Body);
     }
 
-    // docs/guide/state-machines.md: end
+    // docs/guide/testing.md: end
     [Fact]
     public async Task A_host_sends_the_mail_and_serves_the_watch()
     {

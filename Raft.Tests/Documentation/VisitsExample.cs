@@ -13,7 +13,7 @@ public sealed class VisitsExample
     {
         using var directory = new TemporaryDirectory();
 
-        // docs/guide/low-level-state-machines.md: group
+        // docs/guide/state-on-disk.md: group
         var group = new RaftTestGroup(3, () => new Visits()) { StateDirectory = directory.Path };
         group.Apply("/home");
         group.Kill("n3");
@@ -34,7 +34,7 @@ public sealed class VisitsExample
         group.WaitForAgreement();
         Assert.Equal(3L, group.ReadFrom("n1", "/home"));
 
-        // docs/guide/low-level-state-machines.md: end
+        // docs/guide/state-on-disk.md: end
         group.Servers.ToList().ForEach(group.Kill);
     }
 
@@ -69,7 +69,7 @@ public sealed class VisitsExample
         static void Visit(Visits visits, string page) => visits.Apply(new Command(1, 1, default, page, default, 0));
     }
 
-    // docs/guide/low-level-state-machines.md: state machine
+    // docs/guide/state-on-disk.md: state machine
     public sealed class Visits : IDurableStateMachine
     {
         private SqliteConnection _database = new();
@@ -196,5 +196,5 @@ public sealed class VisitsExample
         }
     }
 
-    // docs/guide/low-level-state-machines.md: end
+    // docs/guide/state-on-disk.md: end
 }

@@ -18,7 +18,7 @@ public sealed class ChangelogTests
         Assert.NotEmpty(headings);
         Assert.All(released, static heading => Assert.True(
             RecordedRelease.Versions.Contains(heading.Split(' ')[1]),
-            $"CHANGELOG.md has '{heading}', but that release has no recorded data (docs/internals/testing.md, Recorded "
+            $"CHANGELOG.md has '{heading}', but that release has no recorded data (docs/internals/recorded-releases.md, Recorded "
                 + "releases)"));
     }
 }

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Tests a server whose data directory was backed up and later copied back (docs/operations/troubleshooting.md, Corrupt
+/// Tests a server whose data directory was backed up and later copied back (docs/operations/lost-servers.md, Corrupt
 /// journal or lost disk).
 /// </summary>
 [Collection(ProcessGroup.RestartCollection)]

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Tests operator mistakes with the disks of real hosts (docs/operations/troubleshooting.md, Corrupt journal or lost disk).
+/// Tests operator mistakes with the disks of real hosts (docs/operations/lost-servers.md, Corrupt journal or lost disk).
 /// </summary>
 [Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]

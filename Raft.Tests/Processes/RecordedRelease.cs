@@ -5,7 +5,7 @@ using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A folder with samples of everything that one release writes (docs/internals/testing.md, Recorded releases).</summary>
+/// <summary>A folder with samples of everything that one release writes (docs/internals/recorded-releases.md).</summary>
 internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
 {
     private const string SessionKey = "by-a-session";

@@ -149,7 +149,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Server {{ $labels.server }} of group {{ $labels.group }} reports unrepaired corruption or divergence.
-          description: See integrity.problem in its status (docs/operations/troubleshooting.md, Damaged or diverged state).
+          description: See integrity.problem in its status (docs/operations/state-faults.md, Damaged or diverged state).
 
       - alert: RaftReplicaRepaired
         # A repair at startup precedes the first scrape, so a new pod's counter never increases.
@@ -175,7 +175,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The loss of all servers would cost group {{ $labels.group }} {{ $value | humanizeDuration }} of writes.
-          description: The log archive is behind. 'raftctl status' gives the store's error (docs/operations/backup.md).
+          description: The log archive is behind. 'raftctl status' gives the store's error (docs/operations/archive.md).
 
       - alert: RaftArchiveLoss
         expr: max by (cluster, namespace, job, group) (raft_archive_lost) == 1
@@ -183,7 +183,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The log archive of group {{ $labels.group }} has lost restore points.
-          description: Objects in the store were deleted or changed (docs/operations/backup.md, Lost restore points).
+          description: Objects in the store were deleted or changed (docs/operations/archive.md, Lost restore points).
 
       # An open timeline of another history, a follower's wrong key and an overdue base do not raise the lag.
       - alert: RaftArchiveUnhealthy
@@ -192,4 +192,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Server {{ $labels.server }} may be unable to restore the latest writes of group {{ $labels.group }}.
-          description: Its health check 'archive' gives the reason (docs/operations/backup.md, Health).
+          description: Its health check 'archive' gives the reason (docs/operations/archive.md, Health).

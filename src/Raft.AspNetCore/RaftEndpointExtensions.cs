@@ -98,7 +98,7 @@ public static class RaftEndpointExtensions
     /// <summary>
     /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>. After 503 the failed
     /// call was not applied, and after 504 it may have been. The endpoint's earlier commands stay applied, so a retry of the
-    /// whole request repeats them (docs/reference/host.md, Problem details).
+    /// whole request repeats them (docs/guide/aspnet-core.md, Problem details).
     /// </summary>
     /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
     /// <param name="rejections">
@@ -123,7 +123,7 @@ public static class RaftEndpointExtensions
 
     /// <summary>
     /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>, and gives your exceptions
-    /// their statuses, whether a command, a query or the endpoint itself throws them (docs/reference/host.md, Problem details).
+    /// their statuses, whether a command, a query or the endpoint itself throws them (docs/guide/aspnet-core.md, Problem details).
     /// </summary>
     /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
     /// <param name="configure">Maps the exception types. A handler's other exceptions are logged, and become 500.</param>

@@ -34,7 +34,7 @@ internal static class ReadmitCommand
         {
             await error.WriteLineAsync(
                 $"the journal of {server.Server} is damaged ({OneLine.Of(problem.Description)}), so it cannot be readmitted; "
-                + "see docs/operations/troubleshooting.md, Corrupt journal or lost disk");
+                + "see docs/operations/lost-servers.md, Corrupt journal or lost disk");
             return ExitCode.Failure;
         }
 

@@ -50,7 +50,7 @@ internal sealed class SqlQueryGuard(ActorSystem system) : IEqualityComparer<stri
             throw new RaftConfigurationException(
                 $"The read journal {obj} reads a SQL database, but this application's entities write to Raft, so its queries "
                 + "would see no new event. Replace SqlReadJournal with RaftReadJournal. If other writers still use that "
-                + $"database, set {obj}.{AllowKey} = on (docs/guide/entities.md, Import a SQL journal).");
+                + $"database, set {obj}.{AllowKey} = on (docs/guide/sql-journals.md, Import a SQL journal).");
         }
 
         return obj.GetHashCode(StringComparison.Ordinal);

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Raft.Messages;
 
-/// <summary>The state of a group's log archive, and the writes that it lacks (docs/operations/backup.md).</summary>
+/// <summary>The state of a group's log archive, and the writes that it lacks (docs/operations/archive.md).</summary>
 public sealed record ArchiveStatus
 {
     /// <summary>

@@ -4,7 +4,7 @@ using MessagePack;
 namespace Raft.Messages;
 
 /// <summary>
-/// Starts a consistency check, which compares the hashes of all replicas' states (docs/operations/troubleshooting.md). The
+/// Starts a consistency check, which compares the hashes of all replicas' states (docs/operations/state-faults.md). The
 /// response is <see cref="Applied"/> with the log index at which the states are hashed. The result follows in
 /// <see cref="IntegrityStatus.LastCheck"/> once the replicas have reported their hashes. A replica with its
 /// state on disk first reads all of it, to find damage.
@@ -151,7 +151,7 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
         CheckOutcome.NoMajority =>
             $"the states of {Names(ReplicaOutcome.Differs)} differed {Range(ReplicaOutcome.Differs)}. {WhyNotRepaired}, "
             + "so none is repaired: fix the cause, then run raftctl replica verify --source SERVER "
-            + "(docs/operations/troubleshooting.md, Damaged or diverged state)",
+            + "(docs/operations/state-faults.md, Damaged or diverged state)",
         CheckOutcome.Damaged => $"the state of {Names(ReplicaOutcome.Damaged)} was damaged at index {Index}",
         _ => $"too few replicas could be compared at index {Index}",
     };
@@ -182,7 +182,7 @@ internal sealed record Dispute(long Term, ConsistencyCheck Check);
 /// <param name="Runtime">The version of .NET, the operating system and the CPU architecture.</param>
 public sealed record ServerBuild(string StateMachine, string Build, string Runtime);
 
-/// <summary>A server's view of its own state's integrity, and of its group's (docs/operations/troubleshooting.md).</summary>
+/// <summary>A server's view of its own state's integrity, and of its group's (docs/operations/state-faults.md).</summary>
 public sealed record IntegrityStatus
 {
     /// <summary>

@@ -74,7 +74,7 @@ public sealed class Configuration : IEquatable<Configuration>
 
     /// <summary>
     /// Whether the group refuses commands and reads, because it is new and may replace a lost one
-    /// (docs/internals/architecture.md, A new group waits). Callers cannot see it, so equality ignores it.
+    /// (docs/internals/membership.md, A new group waits). Callers cannot see it, so equality ignores it.
     /// </summary>
     internal bool IsAwaitingRestore { get; init; }
 

@@ -2,7 +2,7 @@ namespace Raft.Messages;
 
 /// <summary>
 /// The levels of the library. A group's level decides which formats its servers write, and what its entries mean, so that two
-/// releases can share it (docs/internals/architecture.md, Levels).
+/// releases can share it (docs/internals/membership.md, Levels).
 /// </summary>
 internal static class GroupLevel
 {

@@ -1,7 +1,7 @@
 namespace Raft.Settings;
 
 /// <summary>
-/// Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/operations/troubleshooting.md.
+/// Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/operations/state-faults.md.
 /// </summary>
 /// <remarks>Instances are immutable.</remarks>
 [SettingsSection("raft.integrity")]
@@ -22,7 +22,7 @@ internal sealed record IntegritySettings
     /// Whether a server stops serving if replaying the log gives a low-level state machine another state than it had before
     /// (<c>check-replay</c>). The default is true.
     /// </summary>
-    /// <remarks>Turn it off only to accept such a state (docs/operations/troubleshooting.md, Replay differs).</remarks>
+    /// <remarks>Turn it off only to accept such a state (docs/operations/state-faults.md, Replay differs).</remarks>
     [Setting]
     public bool CheckReplay { get; init; }
 

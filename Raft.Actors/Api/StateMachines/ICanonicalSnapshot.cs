@@ -5,7 +5,7 @@ namespace Raft;
 /// </summary>
 /// <remarks>
 /// If <see cref="IStateMachine.TakeSnapshot"/> returns this interface, every replica hashes its snapshot at the same log
-/// index, and a replica that differs from the majority is repaired (docs/operations/troubleshooting.md). CockroachDB's
+/// index, and a replica that differs from the majority is repaired (docs/operations/state-faults.md). CockroachDB's
 /// consistency checker works the same way.
 /// <para>The bytes must not depend on how the state was reached. For example, a <c>Dictionary</c> enumerates differently
 /// after a restore than after a replay. Sort the items, or sum a hash of each item. Different bytes for equal states cause an

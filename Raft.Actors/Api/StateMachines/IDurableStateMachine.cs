@@ -3,7 +3,7 @@ namespace Raft;
 /// <summary>
 /// A state machine that stores its state on disk, so that the state can be larger than memory (dissertation 5.2). After a
 /// restart it resumes from its last commit. Taking a snapshot only syncs the state instead of copying it, and the leader
-/// streams its state to a lagging server (docs/guide/low-level-state-machines.md).
+/// streams its state to a lagging server (docs/guide/state-on-disk.md).
 /// </summary>
 /// <remarks>
 /// The state machine behaves like one open transaction. <see cref="IStateMachine.Apply"/> and a completed restore change the

@@ -6,7 +6,7 @@ using Raft.Actors.StateMachine.Replica.Messages;
 namespace Raft.Actors.Node.Applying;
 
 /// <summary>
-/// Selects the recorded hash that a replay must reproduce (docs/internals/recovery.md, Replay check). Only the newest is
+/// Selects the recorded hash that a replay must reproduce (docs/internals/integrity.md, Replay check). Only the newest is
 /// used, so a start hashes the state once.
 /// </summary>
 internal sealed class ReplayCheck(NodeState state)

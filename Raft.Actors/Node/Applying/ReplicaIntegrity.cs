@@ -6,7 +6,7 @@ namespace Raft.Actors.Node.Applying;
 
 /// <summary>
 /// Tracks whether this replica's state is damaged or has diverged, and the replica's participation in consistency checks
-/// (docs/operations/troubleshooting.md).
+/// (docs/operations/state-faults.md).
 /// </summary>
 internal sealed class ReplicaIntegrity(NodeState state, NodeOutput output, IntegrityHistory history)
 {
@@ -97,7 +97,7 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeOutput output, Integ
             if (History.Suspension is { } suspension)
             {
                 return $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: "
-                    + $"{suspension}. Fix the cause, then restart the server (docs/operations/troubleshooting.md, Damaged or "
+                    + $"{suspension}. Fix the cause, then restart the server (docs/operations/state-faults.md, Damaged or "
                     + "diverged state)";
             }
 

@@ -4,7 +4,7 @@ namespace Raft.Actors.Node.Applying;
 
 /// <summary>
 /// Holds this server's capabilities and checks them against the group's command version and level, which are in the
-/// configuration (docs/internals/architecture.md, Command versions). A server that does not support both keeps its log and its
+/// configuration (docs/internals/membership.md, Command versions). A server that does not support both keeps its log and its
 /// vote, but neither applies such commands nor serves clients.
 /// </summary>
 internal sealed class VersionSupport(NodeState state, Capabilities capabilities)

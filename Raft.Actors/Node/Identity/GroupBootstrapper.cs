@@ -7,7 +7,7 @@ using Raft.Actors.Protocol.Stored;
 namespace Raft.Actors.Node.Identity;
 
 /// <summary>
-/// Bootstraps a group (docs/internals/architecture.md, Identity). An empty server cannot tell a new group from an existing one
+/// Bootstraps a group (docs/internals/membership.md, Identity). An empty server cannot tell a new group from an existing one
 /// in which it has lost its disk. The coordinator, which is the initial voter with the lowest id, therefore asks every other
 /// voter to confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once
 /// it has all votes, the coordinator derives the group's identity and writes the first entry.
@@ -118,7 +118,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
     private string? FindSurvivor(Configuration configuration) =>
         state.Identity.Survivors.RemoveAll(configuration.Contains) is [var survivor, ..]
             ? $"the group already exists, and server {survivor} has its data. If it has lost its majority, recover it "
-                + "(docs/operations/troubleshooting.md, Lost quorum); to abandon it, stop that server and empty this one's "
+                + "(docs/operations/lost-servers.md, Lost quorum); to abandon it, stop that server and empty this one's "
                 + "directory"
             : null;
 
@@ -324,7 +324,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
         if (response.Refusal is { } refusal)
         {
             _refusal = $"{server} refused: {refusal}. If the group already exists, its leader will catch this server up; if "
-                + "it has lost its majority, recover a server that still has data (docs/operations/troubleshooting.md)";
+                + "it has lost its majority, recover a server that still has data (docs/operations/lost-servers.md)";
             CancelBootstrap(refusal);
             return;
         }

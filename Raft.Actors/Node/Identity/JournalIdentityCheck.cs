@@ -6,7 +6,7 @@ namespace Raft.Actors.Node.Identity;
 
 /// <summary>
 /// Enforces that a server's votes and acknowledgements count only with the journal recorded in the configuration
-/// (docs/internals/architecture.md, Identity).
+/// (docs/internals/membership.md, Identity).
 /// </summary>
 internal static class JournalIdentityCheck
 {
@@ -28,7 +28,7 @@ internal static class JournalIdentityCheck
                 "{Server} does not count {Peer} toward a quorum: its journal is {Journal}, but the configuration records "
                 + "{ExpectedJournal}. Has it lost its disk? It votes again once a leader has caught it up. If a majority of "
                 + "the voters lost their disks, no leader can be elected until you recover one of the others "
-                + "(docs/operations/troubleshooting.md)",
+                + "(docs/operations/lost-servers.md)",
                 state.Name, header.From, header.Journal, configuration.Find(header.From)?.Journal);
         }
 

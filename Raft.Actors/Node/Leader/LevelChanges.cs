@@ -8,7 +8,7 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Raises the group's level (docs/internals/architecture.md, Levels). That ends the way back to the previous release, so it
+/// Raises the group's level (docs/internals/membership.md, Levels). That ends the way back to the previous release, so it
 /// happens only on request: an operator finishes the upgrade, or the application sends a command that needs the level.
 /// </summary>
 internal sealed class LevelChanges(

@@ -7,7 +7,7 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Demotes a voter that has lost its journal (docs/internals/architecture.md, Identity), and resumes every promotion that the
+/// Demotes a voter that has lost its journal (docs/internals/membership.md, Identity), and resumes every promotion that the
 /// configuration records. It makes one configuration change at a time.
 /// </summary>
 internal sealed class SuffrageReconciler(NodeState state, NodeOutput output, Followers followers, ConfigurationChanges changes)

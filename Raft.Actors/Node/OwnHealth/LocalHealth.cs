@@ -14,7 +14,7 @@ internal sealed class LocalHealth(
     ReleaseReadiness release, SnapshotCoordinator snapshots, StateAdoption adoption)
 {
     private const string MissedRecovery = "its group was recovered by force, and it waits to be added and to get the new log "
-        + "(docs/operations/troubleshooting.md, Two histories)";
+        + "(docs/operations/lost-servers.md, Two histories)";
 
     public ReplicaIntegrity Integrity => integrity;
 

@@ -4,7 +4,7 @@ using Raft.Actors.StateMachine.Replica.Workers;
 
 namespace Raft.Actors.Node.OwnHealth;
 
-/// <summary>Notices a state machine that is slow or blocked (docs/internals/architecture.md, Health).</summary>
+/// <summary>Notices a state machine that is slow or blocked (docs/internals/leadership.md, Health).</summary>
 internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy machine)
 {
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);

@@ -21,7 +21,7 @@ internal sealed class SnapshotCleaner(
     public void SweepIfDue(ImmutableArray<FollowerActors> followers)
     {
         // Wait until this incarnation has written to the journal. Until then, a write that was reported as failed to the
-        // previous incarnation may still succeed (docs/internals/testing.md) and record a snapshot as complete.
+        // previous incarnation may still succeed (docs/internals/simulation.md) and record a snapshot as complete.
         if (state.Journal.HasWritten && IsDue(followers))
         {
             _inUse = [.. InUse(followers)];

@@ -4,7 +4,7 @@ using Raft.Actors.Storage.Log;
 namespace Raft.Actors.Node.State;
 
 /// <summary>
-/// The identities of this server's group and journal (docs/internals/architecture.md, Identity). A member is identified by its
+/// The identities of this server's group and journal (docs/internals/membership.md, Identity). A member is identified by its
 /// server id and its journal. A server that returns with an empty disk is a different member, and does not count toward a
 /// quorum until it is promoted again.
 /// </summary>

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Node.State;
 
 /// <summary>
-/// Measures the time since the log's last entry, which a new leader adds to log time (docs/internals/architecture.md, Log time).
+/// Measures the time since the log's last entry, which a new leader adds to log time (docs/internals/applying.md, Log time).
 /// The entry had its timestamp before this server had the entry, so the measurement is never too long.
 /// </summary>
 internal sealed class UnrecordedTime

@@ -13,7 +13,7 @@ internal static class JournalFormat
     public const string EarlierFormatRemedy =
         "Run the build that wrote it, and save the data with that build's 'raftctl backup create' or 'raftctl archive export'. "
         + "Then load that file into new servers with 'raftctl backup restore' "
-        + "(docs/operations/backup.md, Data from before 0.3.0)";
+        + "(docs/reference/restores.md, Data from before 0.3.0)";
 
     public static void Write(ref WireWriter writer, HardStateChanged message)
     {

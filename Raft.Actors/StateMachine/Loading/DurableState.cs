@@ -8,7 +8,7 @@ using Raft.Actors.Storage.Snapshots;
 namespace Raft.Actors.StateMachine.Loading;
 
 /// <summary>
-/// Manages on-disk state (docs/guide/low-level-state-machines.md): opens it, verifies it against the log, and syncs it.
+/// Manages on-disk state (docs/guide/state-on-disk.md): opens it, verifies it against the log, and syncs it.
 /// Invariant: a checkpoint takes effect only after the state has been synced up to it.
 /// </summary>
 internal sealed class DurableState(
@@ -50,7 +50,7 @@ internal sealed class DurableState(
             disk.Dispose();
             throw new InvalidOperationException(
                 $"{replica.Settings.PersistenceId} failed to open its on-disk state "
-                + "(docs/guide/low-level-state-machines.md, Failures): "
+                + "(docs/guide/state-on-disk.md, Failures): "
                     + $"{exception.Message}",
                 exception);
         }

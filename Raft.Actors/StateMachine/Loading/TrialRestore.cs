@@ -42,7 +42,7 @@ internal sealed class TrialRestore : IStateMachineRestore
             guarded.Dispose();
             throw new RestoreObstacleException(
                 $"a second state machine failed to start in a temporary directory, to try the restore there: {failure.Message} "
-                + "(docs/guide/low-level-state-machines.md, Back up and restore)");
+                + "(docs/guide/state-on-disk.md, Back up and restore)");
         }
     }
 

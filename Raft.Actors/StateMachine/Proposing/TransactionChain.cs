@@ -7,7 +7,7 @@ namespace Raft.Actors.StateMachine.Proposing;
 
 /// <summary>
 /// Passes the leader's admitted commands to their handlers in order, and returns the resulting transactions to the node
-/// (docs/internals/architecture.md, The seam).
+/// (docs/internals/applying.md, The seam).
 /// <para>
 /// The leader evaluates a command without waiting for the previous transaction to commit, so the command sees writes that may
 /// never be applied. Each transaction therefore names its predecessor, which links the transactions into a <i>chain</i>. A

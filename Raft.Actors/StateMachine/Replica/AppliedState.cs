@@ -138,7 +138,7 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
             throw new InvalidOperationException(
                 $"the state in {replica.Directory()} belongs to group {Group}, but the journal belongs to group {group}; "
                 + "restore the state's own journal, or move the state elsewhere. A copy of its files is not a backup: use "
-                + "'raftctl backup create' and 'raftctl backup restore' (docs/guide/low-level-state-machines.md, Failures)");
+                + "'raftctl backup create' and 'raftctl backup restore' (docs/guide/state-on-disk.md, Failures)");
         }
 
         Group = group;

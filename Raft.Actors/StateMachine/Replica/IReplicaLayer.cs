@@ -15,7 +15,7 @@ internal interface IReplicaLayerFactory
 
 /// <summary>
 /// The interface between the Raft core and a state machine whose commands run on the leader only, such as a typed state machine
-/// (docs/internals/architecture.md, The seam). Its implementation is called the <i>layer</i>. Only the state machine's actor
+/// (docs/internals/applying.md, The seam). Its implementation is called the <i>layer</i>. Only the state machine's actor
 /// calls it. The layer reports whether this build can use the stored data by sending <see cref="DataChecked"/> to the node.
 /// </summary>
 internal interface IReplicaLayer : IDisposable

@@ -23,7 +23,7 @@ internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIs
 }
 
 /// <summary>
-/// Decides from the members' hashes which replicas are correct (docs/internals/recovery.md, Consistency checks).
+/// Decides from the members' hashes which replicas are correct (docs/internals/integrity.md, Consistency checks).
 /// </summary>
 internal static class CheckRules
 {

@@ -24,7 +24,7 @@ internal sealed class ReplacingOperator
 
     /// <summary>
     /// Whether the last original server may be replaced. A client must refresh its server list once while a server on that
-    /// list is still a connected member (docs/reference/messages.md, How a client finds the group), and faults may prevent
+    /// list is still a connected member (docs/reference/clients.md, How a client finds the group), and faults may prevent
     /// that (seed 3000000000000313).
     /// </summary>
     public bool MayReplaceLast { get; set; }

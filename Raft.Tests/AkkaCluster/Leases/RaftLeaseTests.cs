@@ -8,7 +8,7 @@ using Raft.Tests.Locks;
 namespace Raft.Tests.AkkaCluster.Leases;
 
 /// <summary>
-/// Tests Akka.Cluster's expectations of a lease (see the table in docs/guide/locks.md), with a fake clock.
+/// Tests Akka.Cluster's expectations of a lease (see the table in docs/guide/akka-leases.md), with a fake clock.
 /// </summary>
 public sealed class RaftLeaseTests : CoordinationTest
 {

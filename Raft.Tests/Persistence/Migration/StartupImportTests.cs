@@ -16,7 +16,7 @@ using static Raft.Tests.Persistence.Migration.SqlJournals;
 
 namespace Raft.Tests.Persistence.Migration;
 
-/// <summary>Tests the procedure in docs/guide/entities.md: a sharded application imports its journals as it starts.</summary>
+/// <summary>Tests the procedure in docs/guide/sql-journals.md: a sharded application imports its journals as it starts.</summary>
 public sealed class StartupImportTests : IDisposable
 {
     private readonly SqlJournals _sql = new();

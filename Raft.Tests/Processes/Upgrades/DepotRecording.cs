@@ -9,7 +9,7 @@ namespace Raft.Tests.Processes.Upgrades;
 /// <param name="Server">The responses that a restore changes: versions of keys, sessions, and identities of groups.</param>
 internal sealed record DepotFacts(JsonObject Contents, JsonObject Server);
 
-/// <summary>A folder that a <see cref="DepotRecorder"/> has written (docs/internals/testing.md, Recorded releases).</summary>
+/// <summary>A folder that a <see cref="DepotRecorder"/> has written (docs/internals/recorded-releases.md).</summary>
 internal sealed record DepotRecording(string Folder)
 {
     /// <summary>The key of the encrypted backup and archive.</summary>

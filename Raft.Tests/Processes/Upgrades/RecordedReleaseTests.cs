@@ -2,7 +2,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes.Upgrades;
 
-/// <summary>Tests that every build can read the data of every release (docs/internals/testing.md, Recorded releases).</summary>
+/// <summary>Tests that every build can read the data of every release (docs/internals/recorded-releases.md).</summary>
 [Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecordedReleaseTests(ITestOutputHelper output)

@@ -3,7 +3,7 @@ using Raft.AkkaCluster.Leases;
 
 namespace Raft.Locks;
 
-/// <summary>Gives a cluster singleton or a sharded entity the fencing token of its lease (docs/guide/locks.md).</summary>
+/// <summary>Gives a cluster singleton or a sharded entity the fencing token of its lease (docs/guide/akka-leases.md).</summary>
 public static class FencingExtensions
 {
     /// <summary>

@@ -3,7 +3,7 @@ using Raft.Locks;
 
 namespace Raft.Hosting;
 
-/// <summary>Extension methods that add Akka leases to a <see cref="RaftBuilder"/> (docs/guide/locks.md).</summary>
+/// <summary>Extension methods that add Akka leases to a <see cref="RaftBuilder"/> (docs/guide/akka-leases.md).</summary>
 public static class LeaseExtensions
 {
     /// <summary>

@@ -10,7 +10,7 @@ namespace Raft.Locks;
 /// machine is a <see cref="Coordinator"/>.
 /// </summary>
 /// <remarks>
-/// Specify this type as <c>lease-class</c>; docs/guide/locks.md describes the settings. Instances are thread-safe, and
+/// Specify this type as <c>lease-class</c>; docs/guide/akka-leases.md describes the settings. Instances are thread-safe, and
 /// calls take effect in the order in which they are made, even if they are not awaited. A singleton or an entity gets its
 /// lease's token from <see cref="FencingExtensions.GetFencingToken"/>.
 /// </remarks>

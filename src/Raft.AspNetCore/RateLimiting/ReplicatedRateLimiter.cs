@@ -6,7 +6,7 @@ namespace Raft.Collections;
 
 /// <summary>
 /// A fixed-window rate limiter whose count is a key of a replicated dictionary, so that all processes share one limit
-/// (docs/guide/collections.md, Rate limits). Thread-safe.
+/// (docs/guide/aspnet-core.md, Rate limits). Thread-safe.
 /// </summary>
 /// <remarks>
 /// Only <see cref="RateLimiter.AcquireAsync"/> grants permits, because it must ask the group.

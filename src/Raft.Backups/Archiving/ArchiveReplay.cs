@@ -19,7 +19,7 @@ namespace Raft.Backups.Archiving;
 /// <param name="Directory">The directory for a state on disk, which the replay creates and deletes; null in a simulation.</param>
 internal sealed record ReplayEnvironment(Func<ChangeFeed, IStateMachine> CreateMachine, RaftSettings Settings, string? Directory)
 {
-    public const string Remedy = "or replay in a process that is only a client (docs/operations/backup.md)";
+    public const string Remedy = "or replay in a process that is only a client (docs/reference/restores.md)";
 
     /// <summary>Returns why the replay must write no more to its disk, which a server may need too; null if it may.</summary>
     public string? FindDiskShortage() =>

@@ -306,7 +306,7 @@ internal sealed class LogArchiver
     private async Task<TimeSpan> OpenUnlessSuccessorAsync(AppliedEntries log, CancellationToken stopping)
     {
         const string Waits = "the group is new, and refuses requests";
-        const string StartEmpty = "'raftctl init --ignore-archive' (docs/operations/backup.md)";
+        const string StartEmpty = "'raftctl init --ignore-archive' (docs/operations/restore.md)";
         string problem;
         bool? hasPredecessor = null;
         try
@@ -542,7 +542,7 @@ internal sealed class LogArchiver
         {
             return $"the store has another open timeline, {rival}, so a restore could not tell which is wanted, and nothing "
                 + "expires. It is from before a forced recovery, is from another cluster with this URL, or has writes that "
-                + "rolled-back volumes have lost (docs/operations/backup.md, Timelines). If it is not wanted, run 'raftctl "
+                + "rolled-back volumes have lost (docs/operations/archive.md, Timelines). If it is not wanted, run 'raftctl "
                 + $"archive close --group {_group.Name} --timeline {rival.Timeline.Name}'";
         }
 

@@ -166,7 +166,7 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
             + "and put them back if you can",
             group.Name, points, group.Store.Location);
         var loss = $"the log archive has lost restore points in {group.Store.Location}: {points}. 'raftctl archive list' shows "
-            + "the remaining ones (docs/operations/backup.md, Lost restore points)";
+            + "the remaining ones (docs/operations/archive.md, Lost restore points)";
         _known = _known with { Record = Record with { Loss = loss, LossLogTime = getLogTime() } };
     }
 

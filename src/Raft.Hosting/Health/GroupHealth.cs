@@ -490,7 +490,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         }
 
         var remedy = Recovery ?? (NewestSurvivors is [var survivor, ..] ? $"recover from {Label(survivor)}" : "restore a backup");
-        return $"Start the missing servers. Only if a majority is lost for good, {remedy} (docs/operations/troubleshooting.md, "
+        return $"Start the missing servers. Only if a majority is lost for good, {remedy} (docs/operations/lost-servers.md, "
             + "Lost quorum)";
     }
 }

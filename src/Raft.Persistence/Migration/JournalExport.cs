@@ -3,7 +3,7 @@ using Raft.Persistence.Migration;
 
 namespace Raft.Persistence;
 
-/// <summary>Copies the Raft journal's events and snapshots into Akka.Persistence.Sql. See docs/guide/entities.md.</summary>
+/// <summary>Copies the Raft journal's events and snapshots into Akka.Persistence.Sql. See docs/guide/sql-journals.md.</summary>
 public static class JournalExport
 {
     /// <summary>

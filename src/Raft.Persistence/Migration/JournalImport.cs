@@ -3,7 +3,7 @@ using Raft.Persistence.Migration;
 
 namespace Raft.Persistence;
 
-/// <summary>Imports the events and snapshots of other journals into the Raft journal. See docs/guide/entities.md.</summary>
+/// <summary>Imports the events and snapshots of other journals into the Raft journal. See docs/guide/sql-journals.md.</summary>
 public static class JournalImport
 {
     /// <summary>

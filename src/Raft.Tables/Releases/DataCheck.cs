@@ -5,7 +5,7 @@ using Raft.Tables.Tables;
 namespace Raft.Tables.Releases;
 
 /// <summary>
-/// Checks whether this build can use all data of one state (docs/internals/typed-layer.md, Releases). It tracks which data is
+/// Checks whether this build can use all data of one state (docs/internals/typed-releases.md, Releases). It tracks which data is
 /// still unchecked, which data the build cannot use (the <i>findings</i>), and where the build's index entries differ from the
 /// stored ones. It scans the state once. After that, a key that is written and needs another check is <i>marked</i>, which queues
 /// it for that check. Nothing here is replicated.

@@ -8,7 +8,7 @@ namespace Raft.Simulation.Commands;
 /// <summary>Prints the trace hashes of simulation seeds, or compares them with the recorded hashes.</summary>
 /// <remarks>
 /// A seed's hash covers every step of its run, so matching hashes show that a refactoring has not changed behaviour.
-/// <c>docs/internals/testing.md</c> explains when the recorded hashes may change, and how to regenerate them.
+/// <c>docs/internals/simulation.md</c> explains when the recorded hashes may change, and how to regenerate them.
 /// </remarks>
 internal static class HashesCommand
 {
@@ -56,7 +56,7 @@ internal static class HashesCommand
                 || !recorded.TryAdd(seed, hash))
             {
                 throw new FormatException(
-                    $"'{line}' in {file} is malformed or repeats a seed; regenerate the file (docs/internals/testing.md)");
+                    $"'{line}' in {file} is malformed or repeats a seed; regenerate the file (docs/internals/simulation.md)");
             }
         }
 

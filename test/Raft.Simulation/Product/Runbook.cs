@@ -124,7 +124,7 @@ internal static class Runbook
         }
     }
 
-    // No build reproduces a state that a fault has changed (docs/operations/troubleshooting.md, Replay differs).
+    // No build reproduces a state that a fault has changed (docs/operations/state-faults.md, Replay differs).
     private static void AcceptReplays(ReplicaGroup group)
     {
         foreach (var replica in group.Replicas.Where(static one => one is { Rewrite: null, HasReplayMismatch: true }))

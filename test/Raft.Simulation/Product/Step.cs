@@ -67,7 +67,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     ];
 
     // These may lose the state that records an epoch. The next one then begins at the clock, which must not have gone back
-    // (docs/operations/troubleshooting.md, After a rewind).
+    // (docs/reference/restores.md, After a rewind).
     private static readonly ImmutableArray<string> MayLoseEpoch =
     [
         "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "archived loss",

@@ -13,7 +13,7 @@ using Raft.Actors.StateMachine.Verifying;
 namespace Raft.Actors.Node.Leader.Administration;
 
 /// <summary>
-/// The leader's side of a replica consistency check (docs/operations/troubleshooting.md). One log entry makes all replicas
+/// The leader's side of a replica consistency check (docs/operations/state-faults.md). One log entry makes all replicas
 /// hash their states at that entry's index. The hashes arrive with heartbeat responses, and a second entry commits the result
 /// of comparing them. Only a committed result takes a diverged replica out of service, so two replicas can never each discard
 /// their state in favour of the other's.

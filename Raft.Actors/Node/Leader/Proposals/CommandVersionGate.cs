@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Raises the group's command version, the state machine version at which its commands are applied, once every member
-/// supports a higher one (docs/internals/architecture.md, Command versions). Nonvoters are included, because they apply the
+/// supports a higher one (docs/internals/membership.md, Command versions). Nonvoters are included, because they apply the
 /// same commands.
 /// </summary>
 internal sealed class CommandVersionGate(

@@ -7,7 +7,7 @@ namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
 /// Passes the admitted proposals of a typed state machine to its evaluator. All kinds take this way, so that a barrier or the end
-/// of a session overtakes no command (docs/internals/architecture.md, The seam).
+/// of a session overtakes no command (docs/internals/applying.md, The seam).
 /// </summary>
 internal sealed class EvaluationQueue(NodeState state, NodeOutput output, LeaderState leadership, ProposalQueue proposals)
 {

@@ -7,7 +7,7 @@ using Raft.Actors.StateMachine.Replica.Workers;
 namespace Raft.Actors.Node.Leader.Proposals;
 
 /// <summary>
-/// Bounds the leader's backlog in time (docs/reference/messages.md, Load shedding). An admitted command is applied even if its
+/// Bounds the leader's backlog in time (docs/reference/clients.md, Load shedding). An admitted command is applied even if its
 /// caller has left, so a backlog that outlasts the callers' timeouts would make every later command time out too.
 /// </summary>
 internal sealed class LoadShedder(NodeState state, NodeOutput output, BusyMarker busy, ProposalQueue proposals)

@@ -143,15 +143,15 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     public string Remedy => this switch
     {
         { Cause: ReplayFormatException } => "Start this server with the previous build. Then stop it gracefully and deploy "
-            + "again, or change the format with a version (docs/operations/troubleshooting.md, Replay differs)",
+            + "again, or change the format with a version (docs/operations/state-faults.md, Replay differs)",
         { IsReplayMismatch: true } =>
-            "Start this server with the previous build and settings (docs/operations/troubleshooting.md, Replay differs)",
+            "Start this server with the previous build and settings (docs/operations/state-faults.md, Replay differs)",
         { IsOfReplayCheck: true } =>
-            "Fix the cause, or start this server with the previous build (docs/operations/troubleshooting.md, Replay differs)",
+            "Fix the cause, or start this server with the previous build (docs/operations/state-faults.md, Replay differs)",
         { IsUnreadable: true } => "Start this server with the previous release, or with one that can read the entry "
             + "(docs/guide/serialization.md, Evolving commands and state)",
         _ => "Fix the state machine, which must return a refusal as a result, or skip the entry "
-            + "(docs/operations/troubleshooting.md, Poison command)",
+            + "(docs/operations/state-faults.md, Poison command)",
     };
 
     public FailedEntries Entries => new(Index, LastIndex, 1);

@@ -4,7 +4,7 @@ namespace Raft.Tests.Actors.Node.Snapshotting;
 
 /// <summary>
 /// Tests how a running group takes snapshots, retains them and sends them to followers.
-/// docs/internals/testing.md lists the corresponding hashicorp/raft tests.
+/// docs/internals/hashicorp-raft.md lists the corresponding hashicorp/raft tests.
 /// </summary>
 public sealed class SnapshotTests(ITestOutputHelper output) : SnapshotTest(output)
 {

@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.StateMachine.Loading;
 
 /// <summary>
-/// Tests manually restoring a snapshot into a running group (hashicorp/raft's UserRestore; docs/internals/testing.md).
+/// Tests manually restoring a snapshot into a running group (hashicorp/raft's UserRestore; docs/internals/hashicorp-raft.md).
 /// </summary>
 public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
 {

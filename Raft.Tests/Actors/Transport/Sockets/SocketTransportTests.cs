@@ -10,7 +10,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.Transport.Sockets;
 
 /// <summary>
-/// Tests the contract that Akka.Remote expects of a transport. docs/internals/testing.md maps Akka.NET's own specs to their
+/// Tests the contract that Akka.Remote expects of a transport. docs/internals/hashicorp-raft.md maps Akka.NET's own specs to their
 /// counterparts here.
 /// </summary>
 public sealed class SocketTransportTests : TransportTests
