@@ -14,22 +14,22 @@ public static class CollectionsExample
 {
     public static void Add(IHostApplicationBuilder builder)
     {
-        // docs/guide/collections.md: add
+        // docs/guide/aspnet-core.md: add
         builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
         builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop"));
 
-        // docs/guide/collections.md: end
-        // docs/guide/collections.md: keys
+        // docs/guide/aspnet-core.md: end
+        // docs/guide/aspnet-core.md: keys
         builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
 
-        // docs/guide/collections.md: end
+        // docs/guide/aspnet-core.md: end
     }
 
-    // docs/guide/collections.md: change
+    // docs/guide/aspnet-core.md: change
     public static Task BeginSaleAsync([FromKeyedServices("settings")] IReplicatedDictionary<string, string> settings) =>
         settings.TryCommitAsync(change => change.Set("Shop:Discount", "20").Set("Shop:Banner", "Sale"));
 
-    // docs/guide/collections.md: end
+    // docs/guide/aspnet-core.md: end
     // docs/guide/collections.md: move
     public static async Task<bool> MoveAsync(IReplicatedDictionary<string, int> stock, string from, string to)
     {

@@ -53,7 +53,7 @@ public static class InvoicesExample
     // docs/guide/locks.md: end
     public static void AddCluster(IServiceCollection services, string ownHost)
     {
-        // docs/guide/locks.md: cluster
+        // docs/guide/akka-leases.md: cluster
         string[] hosts = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
         var lease = new RaftLeaseOption();
         services.AddRaft(raft => raft.AddLocks().AddAkkaLease(lease).AddSplitBrainResolver());
@@ -70,7 +70,7 @@ public static class InvoicesExample
                 new AccountMessages(),
                 new ShardOptions { LeaseImplementation = lease }));
 
-        // docs/guide/locks.md: end
+        // docs/guide/akka-leases.md: end
     }
 
     public interface IInvoices

@@ -123,7 +123,8 @@ public static class RaftEndpointExtensions
 
     /// <summary>
     /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>, and gives your exceptions
-    /// their statuses, whether a command, a query or the endpoint itself throws them (docs/guide/aspnet-core.md, Problem details).
+    /// their statuses, whether a command, a query or the endpoint itself throws them (docs/guide/aspnet-core.md, Problem
+    /// details).
     /// </summary>
     /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
     /// <param name="configure">Maps the exception types. A handler's other exceptions are logged, and become 500.</param>

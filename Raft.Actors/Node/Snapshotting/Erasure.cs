@@ -9,9 +9,9 @@ using Raft.Actors.Storage.Segments;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// Removes deleted data from this server's files (docs/operations/stored-data.md, Erase deleted data). The state is cleaned first.
-/// Then the journal starts a new segment, and a new snapshot replaces all older snapshots and segments. Each request of the
-/// client takes one step, so nothing needs to survive a restart: the steps simply begin again.
+/// Removes deleted data from this server's files (docs/operations/stored-data.md, Erase deleted data). The state is cleaned
+/// first. Then the journal starts a new segment, and a new snapshot replaces all older snapshots and segments. Each request of
+/// the client takes one step, so nothing needs to survive a restart: the steps simply begin again.
 /// </summary>
 internal sealed class Erasure(
     NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,

@@ -10,8 +10,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.Transport.Sockets;
 
 /// <summary>
-/// Tests the contract that Akka.Remote expects of a transport. docs/internals/hashicorp-raft.md maps Akka.NET's own specs to their
-/// counterparts here.
+/// Tests the contract that Akka.Remote expects of a transport. docs/internals/hashicorp-raft.md maps Akka.NET's own specs to
+/// their counterparts here.
 /// </summary>
 public sealed class SocketTransportTests : TransportTests
 {
