@@ -90,7 +90,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
     private static async Task RunAsync(string directory, string commands)
     {
         var script = commands
-            .Replace("Raft.Host ", $"dotnet {Path.Combine(HostOptions.CurrentBuild, "Raft.Host.dll")} ", StringComparison.Ordinal)
+            .Replace("raftctl ", $"dotnet {Path.Combine(HostOptions.CurrentBuild, "Raft.Host.dll")} ", StringComparison.Ordinal)
             .Replace("n1.example+10.0.0.1", "127.0.0.1", StringComparison.Ordinal)
             .Replace("n2.example", "127.0.0.1", StringComparison.Ordinal)
             .Replace("n3.example", "127.0.0.1", StringComparison.Ordinal);

@@ -189,7 +189,7 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Sets the thresholds of the health checks that each group adds to the host (docs/reference/host.md, Health checks).
+    /// Sets the thresholds of the health checks that each group adds to the host (docs/operations/monitoring.md, Health checks).
     /// </summary>
     /// <param name="options">The thresholds, which apply to all groups.</param>
     public RaftBuilder ConfigureHealthChecks(RaftHealthOptions options)
