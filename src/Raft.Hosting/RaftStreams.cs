@@ -4,7 +4,7 @@ using Raft.Actors.Client;
 
 namespace Raft;
 
-/// <summary>Connects a group to Akka.Streams (docs/guide/akka-cluster.md).</summary>
+/// <summary>Connects a group to Akka.Streams (docs/reference/watches.md).</summary>
 public static class RaftStreams
 {
     private const int DefaultParallelism = 64;
