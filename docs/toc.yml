@@ -144,6 +144,8 @@
     href: internals/threading.md
   - name: The typed layer
     href: internals/typed-layer.md
+  - name: Rows
+    href: internals/rows.md
   - name: Schemas
     href: internals/typed-releases.md
   - name: Recovery
@@ -166,6 +168,8 @@
     href: internals/product-simulation.md
   - name: Scenarios
     href: internals/scenarios.md
+  - name: Fuzzing
+    href: internals/fuzzing.md
   - name: Recorded releases
     href: internals/recorded-releases.md
 - name: API

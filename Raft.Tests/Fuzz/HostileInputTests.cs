@@ -6,7 +6,7 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Fuzz;
 
 /// <summary>
-/// Runs a small number of hostile inputs against each Raft.Fuzz target (docs/internals/testing.md, Fuzzing); <c>.ci/full</c>
+/// Runs a small number of hostile inputs against each Raft.Fuzz target (docs/internals/fuzzing.md, Fuzzing); <c>.ci/full</c>
 /// runs many more, with coverage feedback. <c>RAFT_TEST_SEED</c> repeats a failure.
 /// </summary>
 [Collection(ProcessGroup.Name)]
