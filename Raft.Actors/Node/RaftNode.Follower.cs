@@ -132,8 +132,7 @@ internal sealed partial class RaftNode
 
         _state.Leader.CheckElectionSafety(leader.Term, leader.From);
         _state.Leader.RecordTermLeader(leader.Term, leader.From);
-        // Do this in every new term: the previous term's leader may lead this term too, but from a new address (simulation
-        // seed 440000809).
+        // Do this in every new term: the previous term's leader may lead this term too, but from a new address.
         if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
         {
             _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
@@ -212,7 +211,7 @@ internal sealed partial class RaftNode
         else if (_state.Settings.PreVote || !_state.IsVoter)
         {
             // Voters that know of this server's removal or demotion ignore its term. Without a pre-vote, it would take the other
-            // votes of that term, and their next election would fail too (simulation seed 510001469).
+            // votes of that term, and their next election would fail too.
             BecomePreCandidate();
         }
         else

@@ -22,8 +22,8 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
     public Task DisposeAsync() => Task.WhenAll(_systems.Select(static system => system.Terminate()));
 
     /// <summary>
-    /// While its actor system is running, a stopping server immediately tells clients that it is shutting down. Previously,
-    /// clients sent requests to a stopped actor and waited two seconds for each to time out.
+    /// While its actor system is running, a stopping server immediately tells clients that it is shutting down. Otherwise
+    /// they would send requests to a stopped actor, and wait two seconds for each to time out.
     /// </summary>
     [Fact]
     [Trait("Category", LongTest.Category)]

@@ -163,8 +163,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     /// <summary>
-    /// The search detects a wrongly ordered write only when that write returns, so it could explore too many orders first
-    /// (seeds 600021838 and 600022326).
+    /// The search detects a wrongly ordered write only when that write returns, so it could explore too many orders first.
     /// </summary>
     [Fact]
     public void Search_stays_tractable_with_reads_concurrent_with_many_writes()

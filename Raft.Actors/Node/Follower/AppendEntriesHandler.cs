@@ -90,10 +90,10 @@ internal sealed class AppendEntriesHandler(
     /// entries can advance the commit index. They are then accepted; the leader's own log limit bounds them.
     /// </summary>
     /// <remarks>
-    /// A server whose state machine has stopped at a faulty entry accepts twice the limit. It needs the skip entry, which
-    /// comes after all the entries that the leader accepted before its own state machine stopped. Such a server always
-    /// accepts entries that do not come from clients, because elections may have added many of them before the skip entry
-    /// (simulation seed 760004540). The same holds while an unchecked replay forbids snapshots.
+    /// A server whose state machine has stopped at a faulty entry accepts twice the limit. It needs the skip entry, which comes
+    /// after all the entries that the leader accepted before its own state machine stopped. Such a server always accepts entries
+    /// that do not come from clients, because elections may have added many of them before the skip entry. The same holds while
+    /// an unchecked replay forbids snapshots.
     /// </remarks>
     private bool IsOverLogLimit(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null && !machine.ReplayCheck.IsPending
         ? state.IsLogFull && (snapshots.NeedsLeaderSnapshot || state.CommitIndex > retained.NewestIndex)

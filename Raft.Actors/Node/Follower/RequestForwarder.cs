@@ -161,7 +161,7 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
         _isEarlyCheckScheduled = false;
 
         // Limit the wait for a new leader. This server may have been removed without learning of it, and then no leader ever
-        // contacts it (simulation seed 26122621075).
+        // contacts it.
         var timeout = state.Leader.Id.IsNone
             ? _leaderKnownUntil + (MaxElectionTimeouts * state.Settings.ElectionTimeout) - state.Now
             : CheckInterval;

@@ -28,9 +28,8 @@ internal sealed class ConfigurationChanges(
     /// Only one change runs at a time, and none starts before the leader has committed an entry of its own term. Without the
     /// second rule, two successive leaders could commit with disjoint majorities (raft-dev, "bug in single-server membership
     /// changes", 2015).
-    /// <para>The leader also needs recent contact with a quorum. After a pause it would not know which servers have lost
-    /// their disks in the meantime, and could create a configuration whose majority depends on one of them (simulation seeds
-    /// 731001130, 731005064).</para>
+    /// <para>The leader also needs recent contact with a quorum. After a pause it would not know which servers have lost their
+    /// disks in the meantime, and could create a configuration whose majority depends on one of them.</para>
     /// </remarks>
     public string? BlockedReason
     {
@@ -344,8 +343,8 @@ internal sealed class ConfigurationChanges(
             return;
         }
 
-        // A voter may have lost its disk since its last response. It needs a leader to vote again, so a majority that
-        // depended on it would never recover (simulation seed 391669602).
+        // A voter may have lost its disk since its last response. It needs a leader to vote again, so a majority that depended on
+        // it would never recover.
         if (!hasWaited && !request.Force && step.Next is { } smaller && RemovesVoter(request, smaller))
         {
             _change = new PendingChange(request, client) { QuorumCheck = new QuorumCheck(smaller.Voters, state.Now) };

@@ -80,7 +80,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// </summary>
     /// <remarks>
     /// Normally one slice is deleted per request. If deletion falls behind, the number of slices per request grows with the
-    /// backlog; otherwise the journal could grow without bound (found by a randomized test, seed 330003659).
+    /// backlog; otherwise the journal could grow without bound.
     /// </remarks>
     public long? NextDeleteTo(long belowIndex) =>
         CountDeletableSlices(belowIndex) is > 0 and var deletable

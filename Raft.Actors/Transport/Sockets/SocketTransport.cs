@@ -22,7 +22,7 @@ namespace Raft.Actors.Transport.Sockets;
 /// To use it, set <c>akka.remote.dot-netty.tcp.transport-class = "Raft.Actors.Transport.Sockets.SocketTransport,
 /// Raft.Actors"</c>.
 /// <para>With <c>enable-ssl</c>, a failed TLS handshake affects only that peer: the attempt fails with a descriptive reason,
-/// and Akka.Remote gates the address and retries. (The transport of Akka 1.5.74 runs CoordinatedShutdown instead.)
+/// and Akka.Remote gates the address and retries. (Akka's own transport may run CoordinatedShutdown instead.)
 /// Certificates are reloaded when their files change.</para>
 /// </remarks>
 [SuppressMessage(

@@ -57,7 +57,7 @@ public sealed class RaftClientTaskTests(ITestOutputHelper output) : FakeServerTe
     }
 
     /// <summary>
-    /// Regression test: the requests of a stopped client used to hang for 15 seconds when the actor system terminated.
+    /// The requests of a stopped client must not wait for their timeout when the actor system terminates.
     /// </summary>
     [Fact]
     public async Task Stopped_client_promptly_fails_pending_and_later_requests()

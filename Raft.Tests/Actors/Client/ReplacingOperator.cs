@@ -23,9 +23,8 @@ internal sealed class ReplacingOperator
     public int Remaining => _world.Originals.Length - _replaced;
 
     /// <summary>
-    /// Whether the last original server may be replaced. A client must refresh its server list once while a server on that
-    /// list is still a connected member (docs/reference/clients.md, How a client finds the group), and faults may prevent
-    /// that (seed 3000000000000313).
+    /// Whether the last original server may be replaced. A client must refresh its server list once while a server on that list
+    /// is still a connected member (docs/reference/clients.md, How a client finds the group), and faults may prevent that.
     /// </summary>
     public bool MayReplaceLast { get; set; }
 

@@ -98,7 +98,6 @@ public sealed class DiscoveryPlannerTests
         Assert.Null(DiscoveryPlanner.FindForeignServer(Voters(1, 2, 3), [Discovered(4), WithState(Discovered(5), 1, 2, 5)]));
     }
 
-    /// <summary>Simulation seed 510001174.</summary>
     [Theory]
     [InlineData("outdated", true)]
     [InlineData("another group", false)]

@@ -155,8 +155,8 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     /// <summary>
-    /// Regression test: a command that can be constructed and serialized, but not deserialized, used to stop every server
-    /// that read it from the log.
+    /// A command that can be constructed and serialized, but not deserialized, would stop every server that reads it
+    /// from the log.
     /// </summary>
     [Theory]
     [InlineData(ApplyOnFollower.Forward)]

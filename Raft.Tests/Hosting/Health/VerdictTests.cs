@@ -63,7 +63,6 @@ public sealed class VerdictTests
         Assert.Equal(awaitsPromotion, health.Needs(members[1].Id));
     }
 
-    /// <summary>Found by product seed 823676030.</summary>
     [Theory]
     [InlineData(RaftRole.Leader)]
     [InlineData(RaftRole.PreCandidate)]

@@ -220,8 +220,8 @@ internal sealed class SimulatedJournal : WriteJournalBase
 internal sealed class SimulatedFaultException(string message) : Exception(message)
 {
     /// <summary>
-    /// Returns whether the simulation caused an exception: either an injected fault, or an Akka.Persistence recovery timeout
-    /// in a process that was frozen during replay (seed 731015718). The supervisor restarts such a node.
+    /// Returns whether the simulation caused an exception: either an injected fault, or an Akka.Persistence recovery timeout in a
+    /// process that was frozen during replay. The supervisor restarts such a node.
     /// </summary>
     public static bool IsInjected(Exception cause) =>
         cause.GetBaseException() is SimulatedFaultException or RecoveryTimedOutException || JournalDamage.IsCauseOf(cause);

@@ -279,7 +279,7 @@ internal sealed class SimulatedWorld
 
             if (scheduled.Incarnation is { } incarnation && incarnation.PausedUntil > Now)
             {
-                // Recheck periodically, because the pause may be lifted early (seed 413340041).
+                // Recheck periodically, because the pause may be lifted early.
                 _events.Enqueue(scheduled, (Math.Min(incarnation.PausedUntil, Now + PauseRecheckInterval), _sequence++));
                 continue;
             }

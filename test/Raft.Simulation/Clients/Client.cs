@@ -134,8 +134,8 @@ internal sealed class Client : ISimulatedClient
     {
         var targetsAnyServer = request is Read { Consistency: ReadConsistency.Follower or ReadConsistency.Bounded };
 
-        // In the final phase, mostly follow the leader hint: a slow client that picks servers at random may miss a healthy
-        // leader for a whole minute (seed 1000026122702525).
+        // In the final phase, mostly follow the leader hint: a slow client that picks servers at random may miss a healthy leader
+        // for a whole minute.
         var followsHint = _isFinishing ? Math.Max(_load.FollowsHintRate, 0.9) : _load.FollowsHintRate;
         var server = targetsAnyServer ? _group.ServerFor(default, 0, _reads) : _group.ServerFor(_hint, followsHint, _random);
         _waitingFor = id;

@@ -31,8 +31,8 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
 
         if (nemesis.Group.Servers.Exists(server => nemesis.World.Now - server.MountedAt <= DetectionDelay.Ticks))
         {
-            // A disk was replaced too recently for the leader to have detected it (seed 317), so the leader might remove
-            // another voter and leave no majority.
+            // A disk was replaced too recently for the leader to have detected it, so the leader might remove another voter and
+            // leave no majority.
             return;
         }
 

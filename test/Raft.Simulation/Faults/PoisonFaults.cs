@@ -9,7 +9,7 @@ internal sealed record Poison : Fault
 {
     /// <summary>
     /// The maximum number of poison commands per run. Skipping each takes several seconds of the time in which the group must
-    /// converge (seed 780001644 had eleven in a row).
+    /// converge, which eleven in a row exceed.
     /// </summary>
     public const int MaxCount = 4;
 

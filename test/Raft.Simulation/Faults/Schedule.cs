@@ -20,10 +20,10 @@ internal sealed record Schedule(IReadOnlyList<ScheduledEvent> Faults)
                 .OrderBy(static fault => fault.At),
         ];
 
-        // Configuration changes may leave only two voters. Two voters survive neither snapshot damage (see SnapshotDamage)
-        // nor an address change while there is no leader: an uncommitted configuration of two needs both, and no leader can
-        // distribute the new address. Three voters survive either fault but not both, because one server without a state and
-        // one at an unknown address leave no majority (seed 5000395).
+        // Configuration changes may leave only two voters. Two voters survive neither snapshot damage (see SnapshotDamage) nor an
+        // address change while there is no leader: an uncommitted configuration of two needs both, and no leader can distribute
+        // the new address. Three voters survive either fault but not both, because one server without a state and one at an
+        // unknown address leave no majority.
         var changesVoters = faults.Any(static fault => fault is MembershipChange);
         var damages = faults.Any(static fault => fault is SnapshotDamage);
         return new([.. faults

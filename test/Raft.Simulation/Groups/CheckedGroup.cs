@@ -99,8 +99,8 @@ internal sealed class CheckedGroup
     public int Starts { get; private set; }
 
     /// <summary>
-    /// The maximum downtime after a crash that does not specify one. The limit is needed because a write that started before
-    /// the faults ended may still crash a server afterwards (seed 95001802).
+    /// The maximum downtime after a crash that does not specify one. The limit is needed because a write that started before the
+    /// faults ended may still crash a server afterwards.
     /// </summary>
     public TimeSpan LongestDowntime { get; set; } = TimeSpan.MaxValue;
 
@@ -493,23 +493,22 @@ internal sealed class CheckedGroup
 
     /// <summary>
     /// Returns whether a request to remove or demote a voter may still reach the leader, which would accept it before it can
-    /// detect another voter's failure (seed 1000000063941043).
+    /// detect another voter's failure.
     /// </summary>
     private bool IsRemovalPending(ServerId voter) =>
         _pendingRemovals.Exists(pending => pending.Request.Server == voter && _world.Elapsed - pending.SentAt < RequestLifetime);
 
     /// <summary>
-    /// Returns whether no other server in the initial server list has data. If this server then lost its disk, the listed
-    /// servers would bootstrap a new group (docs/operations/maintenance.md says to keep the lists up to date; seed
-    /// 731008252).
+    /// Returns whether no other server in the initial server list has data. If this server then lost its disk, the listed servers
+    /// would bootstrap a new group (docs/operations/maintenance.md says to keep the lists up to date).
     /// </summary>
     private bool IsLastListedServerWithData(SimulatedServer server) => _configuration.Voters.Contains(server.Id)
         && !_configuration.Voters.Any(listed => listed != server.Id && Server(listed).Disk.Durable.LastIndex > 0);
 
     /// <summary>
     /// Returns whether a promotion of the server may be in progress, which makes it a voter for every server that has the
-    /// configuration entry (seed 730000439). A leader that is the only voter may also promote the server before detecting its
-    /// disk loss, and then need it for a majority (seed 8800002045).
+    /// configuration entry. A leader that is the only voter may also promote the server before detecting its disk loss, and then
+    /// need it for a majority.
     /// </summary>
     private bool MayBePromoted(SimulatedServer server) => Rules.Configuration.Voters.Length == 1 || Servers.Exists(other =>
         Rules.Configuration.Contains(other.Id) && (Observe(other) is not { } state || state.Configuration.IsVoter(server.Id)));

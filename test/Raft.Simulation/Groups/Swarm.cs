@@ -105,7 +105,7 @@ internal sealed record Swarm
         _ = random.Pick(1, 1, 100, 2000);
         return random.Chance(0.5) ? swarm : swarm with
         {
-            // The clients' sessions must outlast their think times (seed 26122600119).
+            // The clients' sessions must outlast their think times.
             Settings = swarm.Settings with
             {
                 Sessions = swarm.Settings.Sessions with

@@ -37,7 +37,7 @@ internal sealed partial class RaftRules
     /// <summary>
     /// Checks that a leader appends no write when it must know that every voter's disk is low: they have been since before its
     /// election, and it has led for long enough, by its own clock, to have heard from each or to have given up on it. A leader
-    /// that is removing itself knows no voter's disk if they are all silent, and may append then (consensus seed 10300001940).
+    /// that is removing itself knows no voter's disk if they are all silent, and may append then.
     /// </summary>
     private void CheckDiskReserve(ServerId leader, Incarnation incarnation, in NodeObservation? before, in NodeObservation now)
     {

@@ -57,7 +57,7 @@ internal sealed partial class RaftRules
     /// <summary>
     /// Checks that a committed entry is overwritten only if a quorum still holds it without this server. A stalled disk
     /// eventually performs old writes: an entry, and its replacement from a later leader. Meanwhile, an even later leader may
-    /// have committed the original entry on other servers (seed 8865039).
+    /// have committed the original entry on other servers.
     /// </summary>
     private void CheckOverwrite(SimulatedServer server, EntriesAppended appended, long end, DurableLog durable)
     {

@@ -21,8 +21,8 @@ internal sealed partial class RaftRules
 
     /// <summary>
     /// Checks that a change reported to an operator is committed. If the leader crashes in the step in which it commits and
-    /// reports the change, no other server has seen the commit (seed 1730521742). In that case a quorum must hold the entry,
-    /// and the entry later committed at that index must match the report.
+    /// reports the change, no other server has seen the commit. In that case a quorum must hold the entry, and the entry later
+    /// committed at that index must match the report.
     /// </summary>
     public void CheckChanged(ConfigurationChanged changed)
     {
@@ -66,7 +66,7 @@ internal sealed partial class RaftRules
     /// <summary>Checks that a reported bootstrap vote is durable as the server's only vote in term 1.</summary>
     public void CheckBootstrapVote(DiscoveryVoteGranted response)
     {
-        // The disk that holds the vote may have been lost while the response was in flight (seed 430000009).
+        // The disk that holds the vote may have been lost while the response was in flight.
         var server = servers.Find(known => known.Id == response.ServerId)!;
         if (!server.AllDisks.Any(disk => disk.Durable.VoteIn(1) == response.Coordinator))
         {

@@ -13,9 +13,9 @@ internal sealed partial class RaftRules
     // writes.
     private const int ActionsPerEvent = 8;
 
-    // If the leader's disk is slow, an entry that the followers commit leaves admission control but stays in the journal
-    // queue. The backlog is bounded by what arrives within raft.journal.stall-timeout, after which the leader steps down
-    // (seed 7100122). No simulated workload reaches this number.
+    // If the leader's disk is slow, an entry that the followers commit leaves admission control but stays in the journal queue.
+    // The backlog is bounded by what arrives within raft.journal.stall-timeout, after which the leader steps down. No simulated
+    // workload reaches this number.
     private const int EntriesAheadOfDisk = 1000;
 
     // The maximum size of a simulated entry, including the overhead that the limits add to its data.
@@ -33,10 +33,10 @@ internal sealed partial class RaftRules
             (replication.MaxMessagesInFlight + 1L) * replication.MaxEntriesPerMessage) * (journal.Others + 2);
         if (settings.Snapshots.IsEnabled && now.HasState)
         {
-            // Until its state is loaded, a starting node retains its whole journal, because it may have to fall back to an
-            // older snapshot. It compacts afterwards (seed 330003659). The bound allows for one message accepted just below
-            // the limit and for the entries that leaders append on their own. The limit is doubled for uncommitted entries,
-            // because only later entries can commit them.
+            // Until its state is loaded, a starting node retains its whole journal, because it may have to fall back to an older
+            // snapshot. It compacts afterwards. The bound allows for one message accepted just below the limit and for the
+            // entries that leaders append on their own. The limit is doubled for uncommitted entries, because only later entries
+            // can commit them.
             CheckBound(
                 server,
                 "log bytes",
@@ -44,8 +44,7 @@ internal sealed partial class RaftRules
                 (2 * settings.Snapshots.EffectiveMaxLogBytes) + ((replication.MaxEntriesPerMessage + 50L) * MaxEntryBytes));
         }
 
-        // The one SkipEntry request that a stopped state machine needs is admitted even above the in-flight limit (seed
-        // 26122632565).
+        // The one SkipEntry request that a stopped state machine needs is admitted even above the in-flight limit.
         CheckBound(server, "commands in flight", now.InFlight, admission.MaxCommandsInFlight + (now.StoppedAt > 0 ? 1 : 0));
         CheckBound(server, "waiting commands", now.Queues.CommandsWaiting, admission.MaxCommandsWaiting);
         CheckBound(server, "waiting reads", now.Queues.ReadsWaiting, admission.MaxReadsWaiting);

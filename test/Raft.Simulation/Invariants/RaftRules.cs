@@ -331,7 +331,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             }
 
             // If a leader promotes a server in the same step in which it commits that server's addition, it has counted the
-            // quorum of the previous configuration (seed 340001366).
+            // quorum of the previous configuration.
             _commitConfiguration = before is { Role: RaftRole.Leader } earlier
                 && CountHolders(
                     now.CommitIndex, now.Log.SlotAt(now.CommitIndex).Term,

@@ -41,7 +41,7 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
 
     /// <summary>
     /// Whether the leader still counts a voter that has lost its journal. Removing another now would lose the majority, and no
-    /// leader could know; this is <see cref="CanLose"/> in the other order (seeds 2194 and 7700000974).
+    /// leader could know; this is <see cref="CanLose"/> in the other order.
     /// </summary>
     public bool HasUnnoticedLoss => Voters.Count < Leader?.Node?.Configuration.Voters.Length;
 
@@ -57,8 +57,8 @@ internal sealed class ReplicaGroup(Service service, SimulatedHosts hosts)
 
     /// <summary>Returns whether the group needs no operator if a server loses its data now.</summary>
     /// <remarks>
-    /// A voter that the operator is taking away does not count. No leader can know of a loss at once, and the two voters that
-    /// the operator wants would not survive it a moment later either (seed 24294).
+    /// A voter that the operator is taking away does not count. No leader can know of a loss at once, and the two voters that the
+    /// operator wants would not survive it a moment later either.
     /// </remarks>
     public bool CanLose(ServerId server) => !service.IsRecovering && Leader?.Node is { } leader
         && leader.Configuration.Voters.Count(id => id == server || (id != service.Demoted && id != service.Removed)) >= 3

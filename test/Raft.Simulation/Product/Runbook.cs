@@ -16,8 +16,8 @@ internal static class Runbook
                 continue;
             }
 
-            // A demoted server that is scaled away stays a nonvoter until its removal is committed, which may never happen.
-            // By then the operator may want it back, as a new voter (product seed 349).
+            // A demoted server that is scaled away stays a nonvoter until its removal is committed, which may never happen. By
+            // then the operator may want it back, as a new voter.
             if (!leader.Configuration.Contains(service.Demoted) && leader.CommitIndex >= leader.ConfigurationIndex)
             {
                 service.Demoted = default;

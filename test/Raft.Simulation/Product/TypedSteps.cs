@@ -111,7 +111,7 @@ internal static class TypedSteps
 
         run.Begin(leader.Group.Name);
 
-        // The target may have been deposed. It then forwards the requests, and the simulated network reorders them (seed 1268).
+        // The target may have been deposed. It then forwards the requests, and the simulated network reorders them.
         var ledTerm = leader.Node is { Role: RaftRole.Leader } node ? node.Term : 0;
         var calls = new List<Task>();
         var first = Append(new CommandSession(session, 1, 1), isRepeated: run.Random.Chance(0.5));

@@ -251,8 +251,8 @@ internal static class Simulation
             return;
         }
 
-        // A seed may allow only one entry per message. A server that lags by thousands of entries is healthy as long as it
-        // makes progress (seed 600010190).
+        // A seed may allow only one entry per message. A server that lags by thousands of entries is healthy as long as it makes
+        // progress.
         long applied;
         do
         {

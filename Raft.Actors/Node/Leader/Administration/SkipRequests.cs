@@ -43,9 +43,9 @@ internal sealed class SkipRequests(
 
     /// <summary>
     /// Returns the reason why the entry cannot be skipped, or null. No server may have applied it, so that no response to a
-    /// client is invalidated, and every server must have announced in this term that it supports skip entries. A voter that
-    /// has not reached the entry may be about to apply it, unless it is not serving: a voter that waits for a snapshot may
-    /// depend on the skip (seed 740002303).
+    /// client is invalidated, and every server must have announced in this term that it supports skip entries. A voter that has
+    /// not reached the entry may be about to apply it, unless it is not serving: a voter that waits for a snapshot may depend on
+    /// the skip.
     /// </summary>
     private string? GetRejection(SkipEntry request)
     {

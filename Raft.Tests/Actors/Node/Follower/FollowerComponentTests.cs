@@ -52,7 +52,7 @@ public sealed class FollowerComponentTests
         Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
     }
 
-    /// <summary>Product seed 5433: the group was recovered by force from a server that lagged behind this one.</summary>
+    /// <summary>The group was recovered by force from a server that lagged behind this one.</summary>
     [Fact]
     public void Leader_of_another_history_is_detected_before_the_start_of_the_log()
     {

@@ -25,7 +25,6 @@ public sealed class GeneratedTypesTests(ITestOutputHelper output)
     [Trait("Category", LongTest.Category)]
     public void Value_of_a_random_type_is_read_back_equal_or_refused_and_no_sound_one_is_refused() => Run(Types);
 
-    /// <summary>Found by the seed 139815450.</summary>
     [Fact]
     public void Numbers_that_are_not_finite_are_kept_in_a_nullable_collection()
     {

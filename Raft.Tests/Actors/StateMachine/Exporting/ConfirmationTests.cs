@@ -69,7 +69,6 @@ public sealed class ConfirmationTests
             Assert.Equal(service.IsDurable, cluster.Coverage.Counts.ContainsKey("state quarantined"));
         });
 
-    /// <summary>Seed 6824.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public void Chosen_source_is_not_removed_before_another_voter_has_its_state() =>
