@@ -161,7 +161,7 @@ internal static class Instruments
         static server => server.Disk?.ReserveBytes);
 
     public static ObservableGauge<long> QuotaUsed { get; } = Gauge<long>(
-        "raft.quota.used", "By", "The size of the server's keys or locks, as their quota counts it.",
+        "raft.quota.used", "By", "The size of the server's rows, keys or locks, as their quota counts it.",
         static server => server.Quota is { IsKnown: true } level ? level.TotalBytes : null);
 
     public static ObservableGauge<double> QuotaUtilization { get; } = Gauge<double>(
@@ -173,7 +173,8 @@ internal static class Instruments
         advice: LatencyBuckets);
 
     public static Counter<long> CommandFailures { get; } = Meter.CreateCounter<long>(
-        "raft.command.failures", "{command}", "The number of commands and timers that failed, and were rolled back.");
+        "raft.command.failures", "{command}",
+        "The number of commands, timers and steps of a backfill that failed, and were rolled back.");
 
     public static Counter<long> CommandRows { get; } = Meter.CreateCounter<long>(
         "raft.command.rows", "{row}", "The number of rows and index entries that the handlers of commands have read.");

@@ -42,8 +42,8 @@ internal static class FailuresPage
         [
             TextOf(documentation.Element("summary")!),
             .. documentation.Elements("param").Where(static parameter => parameter.Attribute("name")!.Value == "Outcome")
-                .Select(static parameter => $"**Outcome:** {TextOf(parameter)}"),
-            .. permanence.Elements("summary").Select(static summary => $"**Permanent:** {TextOf(summary)}"),
+                .Select(static parameter => $"<br>`Outcome`: {TextOf(parameter)}"),
+            .. permanence.Elements("summary").Select(static summary => $"<br>`IsPermanent`: {TextOf(summary)}"),
         ];
         return Row($"`{type.Name}`", outcome, permanent, string.Join(' ', meaning));
 
@@ -65,7 +65,8 @@ internal static class FailuresPage
         {
             XElement reference when reference.Attribute("cref") is { } name => $"`{name.Value.Split('(')[0].Split('.')[^1]}`",
             XElement reference when reference.Attribute("name") is { } name => $"`{name.Value}`",
-            XElement code => $"`{code.Value}`",
+            XElement { Name.LocalName: "c" } code => $"`{code.Value}`",
+            XElement emphasized => $"*{emphasized.Value}*",
             _ => Escape(((XText)node).Value),
         }));
         return string.Join(' ', text.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries));

@@ -44,12 +44,13 @@ internal static partial class RoutesPage
         ];
     }
 
-    private static string RoleOf(IEnumerable<Route> routes) => routes.Select(static route => route.Role).Distinct().ToList() switch
-    {
-        [] => "not served",
-        [Role.None] => "none",
-        var roles => string.Join(" or ", roles.Select(static role => $"`{role.ToString().ToLowerInvariant()}`")),
-    };
+    private static string RoleOf(IEnumerable<Route> routes) =>
+        routes.Select(static route => route.Role).Distinct().ToList() switch
+        {
+            [] => "not served",
+            [Role.None] => "none",
+            var roles => string.Join(" or ", roles.Select(static role => $"`{role.ToString().ToLowerInvariant()}`")),
+        };
 
     private static IEnumerable<Route> RoutesOf(IEndpointRouteBuilder routes, string prefix) =>
         from endpoint in routes.DataSources.SelectMany(static source => source.Endpoints).OfType<RouteEndpoint>()
@@ -69,7 +70,7 @@ internal static partial class RoutesPage
     private static partial Regex GroupPattern();
 
     /// <summary>Matches the dashboard's files, and the route that only explains where an application takes a key.</summary>
-    [GeneratedRegex(@"\.(js|css)$|/kv/")]
+    [GeneratedRegex(@"\.(js|css)$|/kv/\{")]
     private static partial Regex UnlistedPattern();
 
     private sealed record Route(string Method, string Path, bool IsPerGroup, Role Role)

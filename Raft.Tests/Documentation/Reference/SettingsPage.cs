@@ -21,7 +21,10 @@ internal static partial class SettingsPage
         foreach (var section in entries.GroupBy(static entry => entry.Section))
         {
             var settings = section.Where(static entry => entry.Key is not null).ToList();
-            var comments = section.Where(static entry => entry is { Key: null, Comment.Length: > 0 });
+
+            // The comment above a top-level section is about its file.
+            var comments = section.Where(static entry => entry is { Key: null, Comment.Length: > 0 })
+                .Where(static entry => entry.Section.Contains('.', StringComparison.Ordinal));
             string[] lines =
             [
                 string.Empty,
