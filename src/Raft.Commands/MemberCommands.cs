@@ -45,7 +45,7 @@ internal static class MemberCommands
     {
         var successor = new Argument<string?>("id")
         {
-            Description = "The new leader. Default: the most up-to-date follower",
+            Description = "The new leader. Default: the healthy follower with the highest priority",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return options.WithRequestPerGroup(new("transfer", "Transfer leadership to another server") { successor }, parsed =>
