@@ -206,11 +206,7 @@ internal sealed class KeyValueClient(RaftClient client)
 
         copy.Index = response.Revision;
         copy.Source = response.Source;
-        foreach (var entry in page.Entries)
-        {
-            copy.Apply(new KeyChange(entry.Version, entry.Key, entry.Value));
-        }
-
+        copy.AddPage(page.Entries);
         return page;
     }
 

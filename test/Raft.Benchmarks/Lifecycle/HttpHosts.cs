@@ -57,7 +57,8 @@ internal sealed class HttpHosts(HostGroup group) : IDisposable
         return clock.Elapsed;
     }
 
-    public async Task<int> FindLeaderAsync() => (await GetAsync(0, "status")).GetProperty("leader").GetString()![1] - '1';
+    public async Task<int> FindLeaderAsync(string groupPath = "") =>
+        (await GetAsync(0, $"{groupPath}status")).GetProperty("leader").GetString()![1] - '1';
 
     /// <summary>Returns the term once a write has succeeded, which ends any election.</summary>
     public async Task<long> FindTermAsync()
@@ -81,10 +82,11 @@ internal sealed class HttpHosts(HostGroup group) : IDisposable
         return await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonElement>();
     }
 
-    /// <summary>Sends a PUT without a value, and throws if it fails.</summary>
-    public async Task RequireAsync(int host, string path)
+    /// <summary>Sends a request without a body, by default a PUT, and throws if it fails.</summary>
+    public async Task RequireAsync(int host, string path, HttpMethod? method = null)
     {
-        using var response = await _http.PutAsync(UrlOf(host, path), null);
+        using var request = new HttpRequestMessage(method ?? HttpMethod.Put, UrlOf(host, path));
+        using var response = await _http.SendAsync(request);
         response.EnsureSuccessStatusCode();
     }
 

@@ -9,7 +9,7 @@ internal static class LifecycleCommand
     private static readonly string[] Names =
     [
         "kill", "stop", "freeze", "client", "records", "entities", "memory", "growth", "bulk", "entity-backup", "restore-log",
-        "restore-state",
+        "restore-state", "restart-all", "http-lock", "get-all",
     ];
 
     public static Task<int> RunAsync(string[] arguments) => Experiments.RunAsync("lifecycle", arguments, Names, 20, Create);
@@ -22,6 +22,9 @@ internal static class LifecycleCommand
             "kill" => new HostFailover(new HttpHosts(directory, host), static leader => leader.Kill()),
             "stop" => new HostFailover(new HttpHosts(directory, host), static leader => leader.Terminate()),
             "freeze" => new HostFailover(new HttpHosts(directory, host), static leader => leader.Freeze()),
+            "restart-all" => new FullRestart(new HttpHosts(directory, host)),
+            "http-lock" => new HttpLocks(directory, host),
+            "get-all" => new DictionaryCopies(directory, Experiments.BenchmarksOf(build)),
             "memory" or "growth" => new HostMemory(directory, host, isLarge: name == "growth"),
             "bulk" => new StateTransfers(directory, host, options.Bytes("size", 512L << 20)),
             "entity-backup" => new EntityBackup(directory, Experiments.BenchmarksOf(build), options.Bytes("size", 2L << 30)),
