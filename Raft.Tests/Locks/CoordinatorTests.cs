@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Raft.Locks;
+using Raft.Locks.Client;
 using Raft.Locks.Messages;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
@@ -16,6 +17,7 @@ public sealed class CoordinatorTests
     private long _index;
     private long _now = 1_000_000;
     private long _ticket;
+    private int _level;
 
     [Fact]
     public void Lock_is_granted_to_one_owner_and_then_to_the_first_waiter()
@@ -31,6 +33,44 @@ public sealed class CoordinatorTests
         var second = Token(new Acquire("door", "b", 2));
         Assert.True(second > first);
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "c", 1)));
+    }
+
+    [Theory]
+    [InlineData(GroupLevel.EnteringAcquire - 1, 3)]
+    [InlineData(GroupLevel.EnteringAcquire, 1)]
+    public async Task Claim_of_a_new_owner_takes_one_command_if_the_level_allows(int level, int commands)
+    {
+        _level = level;
+        var claim = new EnteringClaim(new Acquire("door", "a", 0), TimeToLive, command => Task.FromResult(Send(command)));
+
+        Assert.IsType<Granted>(await claim.SendAsync());
+
+        Assert.Equal((commands, "a"), (_index, Assert.Single(Inspect("door").Holders).Claim.Owner));
+        Send(claim.Leave);
+        Assert.Empty(Inspect("door").Holders);
+    }
+
+    /// <summary>The previous release skips the property that it does not know.</summary>
+    [Fact]
+    public void Entering_claim_below_its_level_acts_like_one_without_the_property()
+    {
+        _level = GroupLevel.EnteringAcquire - 1;
+        var (random, previous) = (new Random(7), new Coordinator());
+        for (var step = 0; step < 2000; step++)
+        {
+            _now += random.Next(100);
+            var request = ReadCommand(AnyCommand(random));
+            var (plain, entering) = request is Acquire acquire && random.Next(2) == 0
+                ? (acquire with { Incarnation = Acquire.NoIncarnation },
+                    acquire with { Incarnation = Acquire.NoIncarnation, EnterFor = TimeToLive })
+                : (request, request);
+            var command = CommandOf(CoordinationJson.Write(entering));
+            var expected = Read(previous.Apply(command with { Bytes = CoordinationJson.Write(plain) }));
+
+            Assert.Equal(expected, Read(_coordinator.Apply(command)));
+        }
+
+        Assert.Equal(StateMachineCheck.WriteSnapshot(previous), StateMachineCheck.WriteSnapshot(_coordinator));
     }
 
     [Fact]
@@ -582,7 +622,7 @@ public sealed class CoordinatorTests
     private CoordinationResult Send(CoordinationCommand command) =>
         Read(_coordinator.Apply(CommandOf(CoordinationJson.Write(command))));
 
-    private Command CommandOf(byte[] bytes) => new(++_index, 1, bytes, null, default, 0) { LogTime = _now };
+    private Command CommandOf(byte[] bytes) => new(++_index, 1, bytes, null, default, 0) { LogTime = _now, Level = _level };
 
     private ResourceInfo Inspect(string name) =>
         JsonSerializer.Deserialize((byte[])_coordinator.Query(AsQuery(name))!, CoordinationJson.Default.ResourceInfo)!;

@@ -12,6 +12,9 @@ internal static class GroupLevel
     /// <summary>The level from which a key is absent once its time has passed, and from which it can be incremented.</summary>
     public const int ExactExpiry = 3;
 
+    /// <summary>The level from which one command registers a lock's owner and acquires the lock.</summary>
+    public const int EnteringAcquire = 3;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Newest = 3;
 

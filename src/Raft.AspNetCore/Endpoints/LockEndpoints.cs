@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Locks;
@@ -33,6 +34,10 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
+
+    private static bool IsNotDone(Exception failure) => (failure as GatewayFailureException)?.Response
+        is GatewayResponse.Failed { Failure.Outcome: RaftOutcome.NotDone }
+        or GatewayResponse.NoResponse { Outcome: RaftOutcome.NotDone };
 
     private static string NewOwner() => Guid.NewGuid().ToString("N");
 
@@ -94,43 +99,41 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     private async Task AcquireAsync(HttpContext context, LockGroup group)
     {
         var request = LockRequest.Read(Target(context), NewOwner, "owner", "ttl-ms", "wait-ms", "permits", "value");
-        var owner = request.Claim.Owner;
-        var incarnation = 0L;
-        var isHeld = false;
+        var acquire = new Acquire(
+            request.Name, request.Claim.Owner, request.Claim.Ticket, request.Wait > TimeSpan.Zero, request.Permits,
+            TimeToLive: request.TimeToLive);
+
+        // The queue position expires quickly, because the client may never retry.
+        var claim = new EnteringClaim(
+            acquire, Math.Min(request.TimeToLive, QueuePositionTtlMs),
+            command => group.ApplyAsync(command, settings.RequestTimeout, context.RequestAborted));
+        var client = context.Connection.RemoteIpAddress;
+        bool isHeld;
         try
         {
-            // The queue position expires quickly, because the client may never retry.
-            var enter = new Enter(owner, Math.Min(request.TimeToLive, QueuePositionTtlMs));
-            var entered = await group.ApplyAsync(enter, settings.RequestTimeout, context.RequestAborted);
-            if (entered is Entered alive)
-            {
-                incarnation = alive.Incarnation;
-                isHeld = await AcquireAsync(context, group, request, incarnation)
-                    && !context.RequestAborted.IsCancellationRequested;
-            }
-            else
-            {
-                await WriteRefusalAsync(context, entered);
-            }
+            isHeld = await AcquireAsync(context, group, request, acquire, claim)
+                && !context.RequestAborted.IsCancellationRequested;
         }
-        finally
+        catch (Exception failure) when (!request.HasExplicitOwner && (claim.HasEntered || !IsNotDone(failure)))
         {
-            if (!isHeld && incarnation > 0 && !request.HasExplicitOwner)
-            {
-                await RemoveOwnerAsync(context, new Leave(owner, incarnation));
-            }
+            // The failure's response must not wait for the end of an outage.
+            _ = RemoveOwnerAsync(client, claim.Leave);
+            throw;
+        }
+
+        if (!isHeld && !request.HasExplicitOwner)
+        {
+            await RemoveOwnerAsync(client, claim.Leave);
         }
     }
 
-    /// <summary>Acquires the lock for a registered owner, and writes the response.</summary>
+    /// <summary>Acquires the lock, and writes the response.</summary>
     /// <returns>Whether the response granted the lock.</returns>
-    private async Task<bool> AcquireAsync(HttpContext context, LockGroup group, LockRequest request, long incarnation)
+    private async Task<bool> AcquireAsync(
+        HttpContext context, LockGroup group, LockRequest request, Acquire acquire, EnteringClaim claim)
     {
         var name = request.Name;
-        var claim = request.Claim;
         var aborted = context.RequestAborted;
-        var acquire = new Acquire(
-            name, claim.Owner, claim.Ticket, request.Wait > TimeSpan.Zero, request.Permits, incarnation, request.TimeToLive);
 
         // Limit the wait, so that the lock still has a useful time to live when the response arrives, and the response
         // arrives before the request times out.
@@ -138,12 +141,11 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
             .AtMost(TimeSpan.FromMilliseconds(request.TimeToLive) / 2)
             .AtMost(settings.RequestTimeout / 2)
             .AtMost(TimeSpan.FromMilliseconds(QueuePositionTtlMs) / 2);
-        var grants = new GrantWatcher(group, claim.Owner, TimeProvider.System, RetryInterval);
+        var grants = new GrantWatcher(group, acquire.Owner, TimeProvider.System, RetryInterval);
         while (true)
         {
             var remaining = waitDeadline.Remaining;
-            var (result, _) = await grants.AcquireAsync(
-                acquire, () => group.ApplyAsync(acquire, settings.RequestTimeout, aborted), remaining, aborted);
+            var (result, _) = await grants.AcquireAsync(acquire, claim.SendAsync, remaining, aborted);
             switch (result)
             {
                 case Granted granted:
@@ -204,15 +206,14 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     /// Removes an owner that will not be used again, even if its client has disconnected. If the group does not respond in
     /// time, the owner expires after its time to live.
     /// </summary>
-    private async Task RemoveOwnerAsync(HttpContext context, Leave leave)
+    private async Task RemoveOwnerAsync(IPAddress? client, Leave leave)
     {
         var deadline = Deadline.After(settings.RequestTimeout);
         while (deadline.Remaining > TimeSpan.Zero)
         {
             try
             {
-                var group = GroupOf(context, deadline);
-                await group.ApplyAsync(leave, settings.RequestTimeout, CancellationToken.None);
+                await new LockGroup(gateway, client, deadline).ApplyAsync(leave, settings.RequestTimeout, CancellationToken.None);
                 return;
             }
             catch (GatewayFailureException)

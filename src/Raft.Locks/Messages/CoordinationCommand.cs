@@ -72,7 +72,17 @@ internal sealed record Acquire(
     bool IsWaiting = false,
     int Permits = 1,
     long Incarnation = 0,
-    long TimeToLive = 0) : CoordinationCommand;
+    long TimeToLive = 0) : CoordinationCommand
+{
+    /// <summary>An <see cref="Incarnation"/> that no owner has, for a command with <see cref="EnterFor"/>.</summary>
+    public const long NoIncarnation = -1;
+
+    /// <summary>
+    /// The time to live with which the command first enters its owner, whose incarnation it then uses. It is ignored below
+    /// <see cref="GroupLevel.EnteringAcquire"/>.
+    /// </summary>
+    public long? EnterFor { get; init; }
+}
 
 /// <summary>
 /// Ends a claim, whether it holds a permit or is queued. The result is <see cref="Done"/>. Claims with other tickets are

@@ -70,7 +70,12 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
             EndOwner(expired, command.Revision);
         }
 
-        var result = Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Revision);
+        var result = CoordinationJson.ReadCommand(command.Bytes.Span) switch
+        {
+            Acquire { EnterFor: { } timeToLive } acquire when command.Level >= GroupLevel.EnteringAcquire =>
+                EnterAndAcquire(acquire, timeToLive, command.Revision),
+            var other => Execute(other, command.Revision),
+        };
         _feed?.AppliedTogether(command.Revision, CollectionsMarshal.AsSpan(_changes));
         _changes.Clear();
         return CoordinationJson.Write(result);
@@ -187,6 +192,12 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
 
         _owners.Set(enter.Owner, Owner.Create(_now, enter.TimeToLive, revision, enter.Address));
         return new Entered(enter.TimeToLive, revision);
+    }
+
+    private CoordinationResult EnterAndAcquire(Acquire acquire, long timeToLive, long revision)
+    {
+        var result = Register(new Enter(acquire.Owner, timeToLive), revision);
+        return result is Entered entered ? TryAcquire(acquire with { Incarnation = entered.Incarnation }, revision) : result;
     }
 
     private CoordinationResult Renew(KeepAlive keep)

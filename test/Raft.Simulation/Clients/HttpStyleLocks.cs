@@ -30,29 +30,26 @@ internal sealed class HttpStyleLocks(
     {
         var isNamed = random.Chance(0.5);
         var owner = $"{(isNamed ? name : $"{incarnation}-{++_requests}")}@{resource}";
-        if (await SendAsync(new Enter(owner, _timeToLive), cancellationToken).ConfigureAwait(false) is not Entered entered)
-        {
-            return null;
-        }
-
+        var acquire = new Acquire(
+            resource, owner, 0, timeout is not null, LockTable.PermitsOf(resource), TimeToLive: _timeToLive);
+        var claim = new EnteringClaim(acquire, _timeToLive, command => SendAsync(command, cancellationToken));
         AcquiredLock? acquired = null;
         try
         {
-            var acquire = new Acquire(
-                resource, owner, 0, timeout is not null, LockTable.PermitsOf(resource), entered.Incarnation, _timeToLive);
-            acquired = await AcquireAsync(acquire, timeout ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+            acquired = await AcquireAsync(acquire, claim, timeout ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
             return acquired;
         }
         finally
         {
             if (acquired is null && !isNamed)
             {
-                _ = TrySendAsync(new Leave(owner, entered.Incarnation));
+                _ = TrySendAsync(claim.Leave);
             }
         }
     }
 
-    private async Task<AcquiredLock?> AcquireAsync(Acquire acquire, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<AcquiredLock?> AcquireAsync(
+        Acquire acquire, EnteringClaim claim, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = process.GetTimestamp();
         var grants = new GrantWatcher(group, acquire.Owner, process, settings.PollInterval);
@@ -60,8 +57,7 @@ internal sealed class HttpStyleLocks(
         {
             var sent = process.GetTimestamp();
             var left = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout - process.GetElapsedTime(startedAt);
-            var (response, _) = await grants
-                .AcquireAsync(acquire, () => SendAsync(acquire, cancellationToken), left, cancellationToken)
+            var (response, _) = await grants.AcquireAsync(acquire, claim.SendAsync, left, cancellationToken)
                 .ConfigureAwait(false);
             if (response is Granted granted)
             {

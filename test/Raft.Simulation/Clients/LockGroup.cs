@@ -97,7 +97,15 @@ internal sealed class LockGroup(
             return;
         }
 
-        if (response is Entered or KeptAlive)
+        if (command is Acquire { EnterFor: not null })
+        {
+            // Here Expired means that the group's level is too low.
+            if (response is not Expired)
+            {
+                _renewals[owner!] = sent;
+            }
+        }
+        else if (response is Entered or KeptAlive)
         {
             _renewals[owner!] = sent;
         }

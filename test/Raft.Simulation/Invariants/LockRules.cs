@@ -93,6 +93,13 @@ internal sealed class LockRules(Action<string> report)
             }
         }
 
+        if (request is Acquire { EnterFor: { } timeToLive } entering && command.Level >= GroupLevel.EnteringAcquire)
+        {
+            // It first registers its owner, even one that has left.
+            TrackOwners(new Enter(entering.Owner, timeToLive), command);
+            _departedOwners.Remove(entering.Owner);
+        }
+
         foreach (var granted in after.SelectMany(static resource => resource.Holders)
             .Except(before.SelectMany(static resource => resource.Holders)).OrderBy(static holder => holder.Token))
         {
