@@ -6,11 +6,26 @@ namespace Raft.Actors.Node;
 /// <summary>The cases in which a server does not wait for its election timeout. They save time, and change no rule.</summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>Starts an election immediately if this server is the only voter, or has just bootstrapped the group.</summary>
+    // The candidates whose start has made this server repeat its pre-vote. Two servers must not keep triggering each other.
+    private readonly HashSet<ServerId> _askedAgain = [];
+
+    // Whether this incarnation started with a log, and may ask for pre-votes before its first timeout.
+    private bool _mayCampaignAtStart;
+
+    /// <summary>
+    /// Whether this server has restarted, and has not heard of a leader since. Waiting for one would prove no more than a
+    /// pre-vote does: if there is a leader, it and its followers refuse.
+    /// </summary>
+    private bool IsLookingForLeader => _mayCampaignAtStart && _state.Leader.LastTerm == 0 && _state.Settings.PreVote
+        && _health.Eligibility is { MayLead: true, IsLastResort: false };
+
+    /// <summary>
+    /// Starts an election immediately if this server is the only voter, has just bootstrapped the group, or has restarted.
+    /// </summary>
     private void CampaignIfUnopposed()
     {
         var isUnopposed = _state.Configuration.Voters.Length == 1 || _bootstrapper.TakeFirstCampaign();
-        if (!_campaign.HasStarted && _state.Leader.LastContact is null && isUnopposed
+        if (!_campaign.HasStarted && _state.Leader.LastContact is null && (isUnopposed || IsLookingForLeader)
             && IsParticipating && _state.IsVoter && _health.Eligibility.MayCampaign && !MayHaveLeaseFromBeforeRestart)
         {
             OnElectionTimeout();

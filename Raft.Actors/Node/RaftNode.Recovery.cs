@@ -49,6 +49,7 @@ internal sealed partial class RaftNode
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         _safeguards.PublishIntegrity(_leader);
         BecomeFollower(default);
+        _mayCampaignAtStart = _state.Log.LastIndex > 0;
         if (_bootstrapper.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {
             if (_environment.ListensBeforeBootstrap && _state.Settings.InitialConfiguration.Voters.Length > 1)

@@ -98,6 +98,12 @@ internal sealed partial class RaftNode
         {
             OnElectionTimeout(ElectionTrigger.RivalIsBehind);
         }
+        else if (refusal is null or VoteRefusal.LogIsBehind && !isProbe && _state.Role == RaftRole.PreCandidate
+            && IsLookingForLeader && _askedAgain.Add(candidate))
+        {
+            // This candidate may have been down when this server asked, and will yield to it.
+            BecomePreCandidate();
+        }
     }
 
     /// <summary>

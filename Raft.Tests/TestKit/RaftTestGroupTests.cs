@@ -51,7 +51,7 @@ public sealed class RaftTestGroupTests
     /// Log time pauses during an election, so a time to live that is based on it may expire late, but never early.
     /// </summary>
     [Fact]
-    public void Log_time_advances_only_while_the_group_has_a_leader()
+    public void Log_time_goes_on_through_a_change_of_leader_but_not_through_a_long_outage()
     {
         var group = new RaftTestGroup(3, () => new LogTimeMachine());
         var first = (long)group.Apply("tell")!;
@@ -62,7 +62,15 @@ public sealed class RaftTestGroupTests
         group.Kill(group.Leader);
         group.Advance(TimeSpan.FromSeconds(10));
 
-        Assert.InRange((long)group.Apply("tell")! - second, 5_000, 9_999);
+        var third = (long)group.Apply("tell")!;
+        Assert.InRange(third - second, 9_900, 10_100);
+
+        var leader = group.Leader;
+        group.Kill(leader);
+        group.Advance(TimeSpan.FromMinutes(1));
+        group.Restart(leader);
+
+        Assert.InRange((long)group.Apply("tell")! - third, 0, 10_000);
     }
 
     [Fact]

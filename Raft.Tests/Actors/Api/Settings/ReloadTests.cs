@@ -100,10 +100,12 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
         StartServer(settings with { InitialConfiguration = ConfigurationOf(2) });
         StartServer(WithTimeouts(SettingsOf(2, 2), Forever));
         await Apply(await Leader(), "before");
+
+        // Without pre-votes, a restarted server waits for its timeout.
         await StopAsync(this[1]);
-        StartServer(settings with { InitialConfiguration = ConfigurationOf(2) });
+        StartServer(settings with { InitialConfiguration = ConfigurationOf(2), PreVote = false });
         await StopAsync(this[2]);
-        StartServer(WithTimeouts(SettingsOf(2, 2), Forever));
+        StartServer(WithTimeouts(SettingsOf(2, 2), Forever) with { PreVote = false });
         await Eventually(async () => Assert.All(
             await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Equal(RaftRole.Follower, status.Role)));
 

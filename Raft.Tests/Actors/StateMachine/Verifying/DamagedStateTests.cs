@@ -216,7 +216,10 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         // After a restart, every server detects its damage before a leader is elected.
         await Task.WhenAll(Servers.Select(StopAsync));
         Integrity = Integrity with { ScrubInterval = TimeSpan.FromMilliseconds(100) };
+        Enumerable.Range(1, servers).Select(Id).ToList().ForEach(Network.Isolate);
         StartGroup(servers);
+        await ElapseTime(TimeSpan.FromSeconds(1));
+        Network.Heal();
         await ElapseTime(TimeSpan.FromSeconds(10));
 
         Assert.Equal(200L, (await Apply(await Leader(), "pay")).Result);
