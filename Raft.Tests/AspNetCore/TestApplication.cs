@@ -11,11 +11,15 @@ namespace Raft.Tests.AspNetCore;
 /// <summary>Builds and calls a web application on a free loopback port.</summary>
 internal static class TestApplication
 {
-    public static WebApplicationBuilder CreateBuilder(string environment, params string[] raftSettings)
+    public static WebApplicationBuilder CreateBuilder(string environment, params string[] raftSettings) =>
+        CreateBuilderWithoutInit(environment, ["AutoInit=true", .. raftSettings]);
+
+    /// <summary>Like <see cref="CreateBuilder"/>, but leaves <c>Raft:AutoInit</c> unset, as a deployment does.</summary>
+    public static WebApplicationBuilder CreateBuilderWithoutInit(string environment, params string[] raftSettings)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { EnvironmentName = environment });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(["AutoInit=true", .. raftSettings]));
+        builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(raftSettings));
         builder.Services.AddRouting();
         return builder;
     }

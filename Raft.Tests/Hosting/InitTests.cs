@@ -203,9 +203,9 @@ public sealed class InitTests : IDisposable
 
     private async Task<WebApplication> StartAsync(string environment, string[] groups, params string[] settings)
     {
-        var builder = TestApplication.CreateBuilder(
+        var builder = TestApplication.CreateBuilderWithoutInit(
             environment,
-            ["AutoInit=false", "ServerId=n1", "Servers=n1@127.0.0.1:0", $"Storage:Directory={_directory.Path}", .. settings]);
+            ["ServerId=n1", "Servers=n1@127.0.0.1:0", $"Storage:Directory={_directory.Path}", .. settings]);
         builder.Services.AddRaft(raft => Array.ForEach(groups, group => raft.AddDictionary<string, string>(group, group)));
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         var app = builder.Build();

@@ -115,7 +115,8 @@ internal sealed class RuntimeSettings
 
     /// <summary>Whether the data may be lost, because this is a trial, or all groups have <c>raft.auto-init</c>.</summary>
     public bool IsDisposable => IsTrial || Builder.Groups.All(group => RaftSettingsReader.ReadValue(
-        GroupSections.ForGroup(Config, group.Name), "raft.auto-init", SettingType.Boolean, static value => value.GetBoolean()));
+        GroupSections.ForGroup(Config, group.Name).WithFallback(RaftSettings.DefaultConfig()), "raft.auto-init",
+        SettingType.Boolean, static value => value.GetBoolean()));
 
     /// <summary>The typed state machines and outbox handlers; null if the builder has none.</summary>
     public TypedGroups? Typed { get; }
