@@ -1,7 +1,6 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
+using Raft.Actors.Common.Dispatch;
 
 namespace Raft.Actors.StateMachine.Replica.Workers;
 
@@ -46,26 +45,24 @@ internal sealed class HandlerWatch
 }
 
 /// <summary>
-/// A thread that runs handlers while the state machine's actor waits. .NET cannot stop a thread safely, so a handler that hangs
-/// keeps this one, and the actor continues with another. A new leader would not help, because the retry would hang that too.
+/// Runs the application's handlers on threads of their own. .NET cannot stop a thread safely, so a handler that hangs keeps its
+/// thread, which would use up a dispatcher or starve the thread pool.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "The events live as long as the thread.")]
-internal sealed class HandlerThread
+internal static class HandlerThread
 {
     // The time is counted in short waits, so that a pause of the whole process counts as only a quarter of the limit.
     private const int WaitsPerLimit = 20;
     private const int PausesPerLimit = 4;
 
-    // There are never more than the state machines' dispatchers have threads.
-    private static readonly ConcurrentStack<HandlerThread> Idle = new();
+    // No work may wait behind a handler that hangs, so it is the callers that limit their threads.
+    private static readonly WorkerPool Threads = new("raft-handlers", maxThreads: int.MaxValue, runsTurns: false);
 
-    // SemaphoreSlim would spin first, on a core that the handlers or the journal need.
-    private readonly AutoResetEvent _started = new(false);
-    private readonly AutoResetEvent _finished = new(false);
-    private Action? _work;
-    private ExceptionDispatchInfo? _failure;
+    // The event on which this thread waits for handlers. SemaphoreSlim would spin first, on a core that they or the journal need.
+    [ThreadStatic]
+    private static AutoResetEvent? _finished;
 
-    private HandlerThread() => new Thread(Loop) { IsBackground = true, Name = "raft-handlers" }.UnsafeStart();
+    /// <summary>Starts work that may never end, without waiting for any earlier work. It must not throw.</summary>
+    public static void Start(Action work) => Threads.Enqueue(new WorkItem(work));
 
     /// <summary>The <see cref="HandlerRunner"/> of simulations, where handlers take no time.</summary>
     public static bool RunInline(Action work, HandlerWatch watch, TimeSpan limit)
@@ -74,32 +71,45 @@ internal sealed class HandlerThread
         return true;
     }
 
-    /// <summary>The <see cref="HandlerRunner"/> of real servers.</summary>
+    /// <summary>
+    /// The <see cref="HandlerRunner"/> of real servers. After a handler that hangs, the state machine's actor continues with
+    /// another thread. A new leader would not help, because the retry would hang that too.
+    /// </summary>
     public static bool TryRun(Action work, HandlerWatch watch, TimeSpan limit)
     {
-        var thread = Idle.TryPop(out var idle) ? idle : new HandlerThread();
-        thread._work = work;
-        thread._started.Set();
-        if (!thread.TryWait(watch, limit))
+        var finished = _finished ??= new AutoResetEvent(false);
+        ExceptionDispatchInfo? failure = null;
+        Start(() =>
         {
-            // Without work, the thread ends if its handler ever returns.
-            thread._started.Set();
+            try
+            {
+                work();
+            }
+            catch (Exception cause)
+            {
+                failure = ExceptionDispatchInfo.Capture(cause);
+            }
+
+            finished.Set();
+        });
+        if (!TryWait(finished, watch, limit))
+        {
+            // If the handler ever returns, that must not end the wait for another.
+            _finished = null;
             return false;
         }
 
-        var failure = Interlocked.Exchange(ref thread._failure, null);
-        Idle.Push(thread);
         failure?.Throw();
         return true;
     }
 
-    private bool TryWait(HandlerWatch watch, TimeSpan limit)
+    private static bool TryWait(AutoResetEvent finished, HandlerWatch watch, TimeSpan limit)
     {
         var milliseconds = (int)Math.Clamp(Math.Ceiling(limit.TotalMilliseconds / WaitsPerLimit), 1, int.MaxValue);
         var elapsedTicks = 0L;
         var since = Stopwatch.GetTimestamp();
         long? previous = null;
-        while (!_finished.WaitOne(milliseconds))
+        while (!finished.WaitOne(milliseconds))
         {
             var running = watch.Running;
             var waited = Math.Min(Stopwatch.GetElapsedTime(since).Ticks, limit.Ticks / PausesPerLimit);
@@ -115,32 +125,8 @@ internal sealed class HandlerThread
         return true;
     }
 
-    private void Loop()
+    private sealed class WorkItem(Action work) : IThreadPoolWorkItem
     {
-        _started.WaitOne();
-        while (TryWork())
-        {
-            _finished.Set();
-            _started.WaitOne();
-        }
-    }
-
-    private bool TryWork()
-    {
-        if (Interlocked.Exchange(ref _work, null) is not { } work)
-        {
-            return false;
-        }
-
-        try
-        {
-            work();
-        }
-        catch (Exception failure)
-        {
-            _failure = ExceptionDispatchInfo.Capture(failure);
-        }
-
-        return true;
+        public void Execute() => work();
     }
 }

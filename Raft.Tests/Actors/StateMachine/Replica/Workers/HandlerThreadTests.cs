@@ -7,11 +7,11 @@ public sealed class HandlerThreadTests
     private static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(20);
 
     [Fact]
-    public void Abandoned_handler_loses_the_outcome_and_its_thread_ends()
+    public void Abandoned_handler_loses_the_outcome_and_its_return_ends_no_other_wait()
     {
         using var release = new ManualResetEventSlim();
+        using var returned = new ManualResetEventSlim();
         var watch = new HandlerWatch();
-        Thread? thread = null;
         var isInTime = true;
 
         var hasEnded = HandlerThread.TryRun(Hang, watch, Limit);
@@ -20,15 +20,22 @@ public sealed class HandlerThreadTests
         Assert.True(watch.IsHanging);
         Assert.True(HandlerThread.TryRun(static () => { }, new HandlerWatch(), Limit));
         release.Set();
-        Assert.True(thread!.Join(TimeSpan.FromMinutes(1)));
+        Assert.True(returned.Wait(TimeSpan.FromMinutes(1)));
         Assert.False(isInTime || watch.IsHanging);
+
+        release.Reset();
+        watch = new HandlerWatch();
+        Assert.False(HandlerThread.TryRun(Hang, watch, Limit));
+        returned.Reset();
+        release.Set();
+        Assert.True(returned.Wait(TimeSpan.FromMinutes(1)));
 
         void Hang()
         {
-            thread = Thread.CurrentThread;
             var handler = watch.Enter();
             release.Wait();
             isInTime = watch.TryExit(handler);
+            returned.Set();
         }
     }
 
