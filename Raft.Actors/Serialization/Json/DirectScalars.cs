@@ -76,6 +76,49 @@ internal sealed class DirectEnum<T>(JsonTypeInfo<T> info) : DirectScalar<T>(info
     protected override bool CanEncodeDirectly(T value) => Enum.IsDefined(value);
 }
 
+/// <summary>A UTC time has the round-trip format, without the zeros at the end of its fraction.</summary>
+internal sealed class DirectDateTime(JsonTypeInfo<DateTime> info) : DirectScalar<DateTime>(info)
+{
+    private const int SecondsEnd = 19;
+    private const int FractionEnd = 27;
+
+    public override DateTime Read(ref DirectReader reader)
+    {
+        if (reader.Rest is [(byte)'"', .. var text]
+            && text.IndexOf((byte)'"') - 1 is (SecondsEnd or (> SecondsEnd + 1 and <= FractionEnd)) and var end
+            && text[end] == 'Z')
+        {
+            Span<byte> padded = stackalloc byte[FractionEnd + 1];
+            "0000-00-00T00:00:00.0000000Z"u8.CopyTo(padded);
+            text[..end].CopyTo(padded);
+            if (Utf8Parser.TryParse(padded, out DateTime time, out var length, 'O') && length == padded.Length)
+            {
+                reader.Skip(end + "\"Z\"".Length);
+                return time;
+            }
+        }
+
+        return base.Read(ref reader);
+    }
+}
+
+internal sealed class DirectGuid(JsonTypeInfo<Guid> info) : DirectScalar<Guid>(info)
+{
+    private const int Length = 36;
+
+    public override Guid Read(ref DirectReader reader)
+    {
+        if (reader.Rest is [(byte)'"', .. var text] && text.Length > Length && text[Length] == '"'
+            && Utf8Parser.TryParse(text[..Length], out Guid id, out _, 'D'))
+        {
+            reader.Skip(Length + 2);
+            return id;
+        }
+
+        return base.Read(ref reader);
+    }
+}
+
 internal sealed class DirectBoolean : DirectCodec<bool>
 {
     public override bool Read(ref DirectReader reader)

@@ -57,6 +57,8 @@ internal static class DirectTypes
         _ when info.Type.IsEnum => Create(typeof(DirectEnum<>), [info.Type], info),
         TypeCode.Boolean => new DirectBoolean(),
         TypeCode.String => new DirectString((JsonTypeInfo<string>)info),
+        TypeCode.DateTime => new DirectDateTime((JsonTypeInfo<DateTime>)info),
+        _ when info.Type == typeof(Guid) => new DirectGuid((JsonTypeInfo<Guid>)info),
         TypeCode.Decimal => new DirectDecimal((JsonTypeInfo<decimal>)info),
         >= TypeCode.SByte and <= TypeCode.UInt64 => Create(typeof(DirectInteger<>), [info.Type], info),
         _ => JsonContract.SimpleTypes.Contains(info.Type) ? Create(typeof(DirectScalar<>), [info.Type], info) : null,
