@@ -142,8 +142,7 @@ public sealed class ConcurrentQueryTests : IAsyncLifetime
             return $"{numbers.Data.Values.Sum()}";
         });
 
-        // A scan also reads the row that ends it.
-        Assert.Matches($@"ReadScript for \d+ ms, in which it read {Rows + 1} rows", await log.NextAsync());
+        Assert.Matches($@"ReadScript for \d+ ms, in which it read {Rows} rows", await log.NextAsync());
     }
 
     private static void Change((int Key, int Value) change, Func<int, bool> remove, Action<int, int> put)

@@ -16,7 +16,7 @@ public sealed class RowStoreTests
         var random = new Random(seed);
         var store = new MemoryRowStore();
         var model = new SortedSet<int>();
-        var views = new List<(IEnumerable<StoredRow> View, int[] Expected)>();
+        var views = new List<(IStoreView View, SortedSet<int> Expected)>();
         for (var round = 0; round < 12; round++)
         {
             var writes = new RowTree();
@@ -36,10 +36,11 @@ public sealed class RowStoreTests
 
             AssertReads(model, store, random);
             Assert.Equal(model.Count * RowOf(0).MemoryBytes, store.Bytes);
-            views.Add((store.TakeView().Read(), [.. model]));
+            views.Add((store.TakeView(), [.. model]));
         }
 
-        Assert.All(views, static one => Assert.Equal(one.Expected, one.View.Select(NumberOf)));
+        Assert.All(views, static one => Assert.Equal(one.Expected, one.View.Read().Select(NumberOf)));
+        Assert.All(views, one => AssertReads(one.Expected, one.View, random));
     }
 
     /// <summary>The tree gets three levels and loses them again, while rows move between cells and arrays of their own.</summary>
@@ -153,6 +154,8 @@ public sealed class RowStoreTests
             bytes.Span[position] ^= 0x81;
             Assert.Throws<StateDamagedException>(() => store.Seek(KeyOf(victim), SeekMode.At));
             Assert.Throws<StateDamagedException>(() => new RowSnapshot(store.TakeView()).Blocks().Count());
+            Assert.Throws<StateDamagedException>(() => KeyRange.All.Read(store.TakeView(), [7]).Count());
+            Assert.Throws<StateDamagedException>(() => new KeyRange([], null, true).Read(store.TakeView(), [7]).Count());
             for (var key = 0; key < 520; key += 13)
             {
                 var failure = Record.Exception(() => Assert.Equal(key, NumberOf(store.Seek(KeyOf(key), SeekMode.At)!.Value)));

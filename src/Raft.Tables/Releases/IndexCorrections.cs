@@ -92,6 +92,10 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
         public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode) =>
             Nearer(HiddenEntries.Seek(store, hidden, key, mode), added.Seek(key, mode), mode);
 
+        // Only index entries have corrections.
+        public IEnumerable<StoredRow> ReadRange(KeyRange range) =>
+            RowKeys.KindOf(range.From) == RowKind.Table ? store.ReadRange(range) : range.SeekEach(this);
+
         public void Dispose()
         {
             hidden.Dispose();

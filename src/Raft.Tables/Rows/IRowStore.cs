@@ -17,6 +17,10 @@ internal interface IRowReader
     /// <summary>Returns the row at a key, or the nearest one in a direction; null if there is none.</summary>
     /// <exception cref="StateDamagedException">The result cannot be trusted.</exception>
     StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode);
+
+    /// <summary>Lazily reads a range that has an upper end. Only a reader whose rows never change may read ahead.</summary>
+    /// <inheritdoc cref="Seek" path="/exception"/>
+    IEnumerable<StoredRow> ReadRange(KeyRange range) => range.SeekEach(this);
 }
 
 /// <summary>The rows of a store at one moment. Until it is disposed, changes of the store cost more.</summary>

@@ -22,13 +22,18 @@ internal sealed record KeyRange(byte[] From, byte[]? Before, bool IsDescending =
     /// <summary>Returns the part that is read after a key.</summary>
     public KeyRange ResumingAfter(byte[] key) => IsDescending ? EndingBefore(key) : StartingAt([.. key, 0]);
 
+    /// <summary>Returns the range of the keys that consist of a prefix and a key of this range.</summary>
+    public KeyRange Below(byte[] prefix) =>
+        new([.. prefix, .. From], Before is null ? EndOf(prefix)! : [.. prefix, .. Before], IsDescending);
+
     /// <summary>Lazily reads the rows whose keys consist of a prefix and a key of this range.</summary>
-    public IEnumerable<StoredRow> Read(IRowReader rows, byte[] prefix)
+    public IEnumerable<StoredRow> Read(IRowReader rows, byte[] prefix) => rows.ReadRange(Below(prefix));
+
+    /// <summary>Reads this range with a search for each row, so the rows may change between two steps.</summary>
+    public IEnumerable<StoredRow> SeekEach(IRowReader rows)
     {
-        byte[] from = [.. prefix, .. From];
-        var before = Before is null ? EndOf(prefix)! : [.. prefix, .. Before];
-        var next = IsDescending ? rows.Seek(before, SeekMode.Before) : rows.Seek(from, SeekMode.AtOrAfter);
-        while (next is { } row && row.KeySpan.SequenceCompareTo(from) >= 0 && row.KeySpan.SequenceCompareTo(before) < 0)
+        var next = IsDescending ? rows.Seek(Before, SeekMode.Before) : rows.Seek(From, SeekMode.AtOrAfter);
+        while (next is { } row && Contains(row.KeySpan))
         {
             yield return row;
             next = rows.Seek(row.KeySpan, IsDescending ? SeekMode.Before : SeekMode.After);

@@ -83,7 +83,7 @@ internal sealed class MemoryRowStore(UndoBudget? undoBudget = null) : IRowStore
     public IStoreView TakeView()
     {
         var budget = undoBudget ?? UndoBudget.OfProcess;
-        var view = new StoreView(_rows, _lock, Unpack, budget);
+        var view = new StoreView(_rows, _lock, IsPacked, budget);
         budget.Register(view);
         _views.RemoveAll(static weak => StoreView.GetOpen(weak) is null);
         _views.Add(new WeakReference<StoreView>(view));
@@ -100,8 +100,10 @@ internal sealed class MemoryRowStore(UndoBudget? undoBudget = null) : IRowStore
             ? (row.Length + CellAlignment - 1) / CellAlignment * CellAlignment
             : null;
 
+    private static bool IsPacked(StoredRow row) => CellBytesOf(row) is not null;
+
     /// <summary>Returns a row that never changes, for one whose key is verified.</summary>
-    private static StoredRow Unpack(StoredRow row) => CellBytesOf(row) is null ? row : row.Copy();
+    private static StoredRow Unpack(StoredRow row) => IsPacked(row) ? row.Copy() : row;
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private StoredRow Pack(StoredRow row)

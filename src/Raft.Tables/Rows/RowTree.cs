@@ -49,6 +49,19 @@ internal sealed class RowTree : IRowReader
         }
     }
 
+    /// <summary>Returns the rows below a key in descending order, unverified. The tree must not change meanwhile.</summary>
+    public IEnumerable<StoredRow> ScanBackward(byte[] before)
+    {
+        var (first, end, _) = Locate(before);
+        for (var leaf = first; leaf is not null; leaf = leaf.Previous)
+        {
+            for (var position = (leaf == first ? end : leaf.Count) - 1; position >= 0; position--)
+            {
+                yield return leaf[position];
+            }
+        }
+    }
+
     /// <summary>Stores a row, and returns the one that it replaces.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public StoredRow? Put(StoredRow row)

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Raft.Tables.Rows;
 
 /// <summary>
@@ -6,13 +8,19 @@ namespace Raft.Tables.Rows;
 /// </summary>
 /// <param name="current">The store's rows.</param>
 /// <param name="storeLock">The lock under which they change.</param>
-/// <param name="unpack">Returns a copy of a row if the store may overwrite it.</param>
+/// <param name="isPacked">Returns whether the store may overwrite a row, so that a reader needs a copy.</param>
 /// <param name="budget">Limits that memory.</param>
-internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow, StoredRow> unpack, UndoBudget budget)
+internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow, bool> isPacked, UndoBudget budget)
     : IStoreView
 {
     // The store's writer waits for at most one batch.
-    private const int RowsPerBatch = 64;
+    private const int MaxRowsPerBatch = 64;
+
+    // Many loops end after a row or two, so batches begin small.
+    private const int MinRowsPerBatch = 2;
+
+    // A batch's copies share an array, which must stay out of the large object heap.
+    private const int MaxCopiedBytes = 32 * 1024;
 
     // Unlike a packed row, one in the undo log has an array of its own.
     private const int ArrayOverhead = 24;
@@ -21,7 +29,7 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
     private volatile RowTree? _undo = new();
 
     // A handler may keep a closed view, which must not keep a store in memory that has since been replaced.
-    private volatile Source? _source = new(current, unpack);
+    private volatile Source? _source = new(current, isPacked);
     private volatile bool _hasExpired;
     private long _undoBytes;
 
@@ -69,22 +77,9 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
         return row;
     }
 
-    public IEnumerable<StoredRow> Read()
-    {
-        var batch = new List<StoredRow>();
-        for (byte[]? from = []; from is not null; batch.Clear())
-        {
-            lock (storeLock)
-            {
-                from = ReadBatch(from, batch);
-            }
+    public IEnumerable<StoredRow> Read() => Read(KeyRange.All, verifies: false);
 
-            foreach (var row in batch)
-            {
-                yield return row;
-            }
-        }
-    }
+    public IEnumerable<StoredRow> ReadRange(KeyRange range) => Read(range, verifies: true);
 
     public void Dispose()
     {
@@ -99,15 +94,38 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
         Dispose();
     }
 
-    private static StoredRow? Next(IEnumerator<StoredRow> rows)
+    private static IEnumerator<StoredRow> Scan(RowTree rows, KeyRange range) =>
+        (range.IsDescending ? rows.ScanBackward(range.Before!) : rows.Scan(range.From)).GetEnumerator();
+
+    /// <summary>Returns the next row of a range; null at its end. A damaged key could end it early, or hide a row.</summary>
+    private static StoredRow? Next(IEnumerator<StoredRow> rows, KeyRange range)
     {
         if (!rows.MoveNext())
         {
             return null;
         }
 
-        rows.Current.VerifyKey();
-        return rows.Current;
+        var row = rows.Current;
+        return range.Contains(row.VerifyKey()) ? row : null;
+    }
+
+    private IEnumerable<StoredRow> Read(KeyRange range, bool verifies)
+    {
+        var batch = new List<StoredRow>();
+        var maxRows = MinRowsPerBatch;
+        for (var rest = range; rest is not null; maxRows = Math.Min(2 * maxRows, MaxRowsPerBatch))
+        {
+            batch.Clear();
+            lock (storeLock)
+            {
+                rest = ReadBatch(rest, maxRows, batch);
+            }
+
+            for (var i = 0; i < batch.Count; i++)
+            {
+                yield return verifies ? batch[i].Verify() : batch[i];
+            }
+        }
     }
 
     private StoredRow? SeekAny(ReadOnlySpan<byte> key, SeekMode mode)
@@ -138,35 +156,57 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
             + "run fewer backups at once, or add memory")
         : new ObjectDisposedException(nameof(StoreView));
 
-    /// <summary>Merges the store and the undo log. Returns the key at which the next batch begins; null at the end.</summary>
-    private byte[]? ReadBatch(byte[] from, List<StoredRow> batch)
+    /// <summary>Merges the store and the undo log. Returns what remains of the range; null at its end.</summary>
+    private KeyRange? ReadBatch(KeyRange range, int maxRows, List<StoredRow> batch)
     {
         var undo = _undo ?? throw CreateClosedException();
         var source = _source ?? throw CreateClosedException();
-        using var originals = undo.Scan(from).GetEnumerator();
-        using var rows = source.Rows.Scan(from).GetEnumerator();
-        var original = Next(originals);
-        var row = Next(rows);
-        for (var count = 0; original is not null || row is not null; count++)
+        using var originals = Scan(undo, range);
+        using var rows = Scan(source.Rows, range);
+        var original = Next(originals, range);
+        var row = Next(rows, range);
+        var direction = range.IsDescending ? -1 : 1;
+        var copiedBytes = 0;
+        KeyRange? rest = null;
+        for (var count = 1; rest is null && (original is not null || row is not null); count++)
         {
-            var order = original is null ? -1 : row?.KeySpan.SequenceCompareTo(original.Value.KeySpan) ?? 1;
-            var next = order < 0 ? source.Unpack(row!.Value) : original!.Value;
-            if (count == RowsPerBatch)
-            {
-                return next.KeySpan.ToArray();
-            }
-
+            var order = original is null ? -1 : (direction * row?.KeySpan.SequenceCompareTo(original.Value.KeySpan)) ?? 1;
+            var next = order < 0 ? row!.Value : original!.Value;
             if (!next.IsTombstone)
             {
                 batch.Add(next);
+                copiedBytes += source.IsPacked(next) ? next.Length : 0;
             }
 
-            row = order <= 0 ? Next(rows) : row;
-            original = order >= 0 ? Next(originals) : original;
+            row = order <= 0 ? Next(rows, range) : row;
+            original = order >= 0 ? Next(originals, range) : original;
+            if ((count == maxRows || copiedBytes >= MaxCopiedBytes) && (row ?? original) is not null)
+            {
+                rest = range.ResumingAfter(next.KeySpan.ToArray());
+            }
         }
 
-        return null;
+        source.Unpack(CollectionsMarshal.AsSpan(batch), copiedBytes);
+        return rest;
     }
 
-    private sealed record Source(RowTree Rows, Func<StoredRow, StoredRow> Unpack);
+    private sealed record Source(RowTree Rows, Func<StoredRow, bool> IsPacked)
+    {
+        public StoredRow Unpack(StoredRow row) => IsPacked(row) ? row.Copy() : row;
+
+        /// <summary>Replaces the packed rows, which have a given size in all, by copies in one array.</summary>
+        public void Unpack(Span<StoredRow> rows, int bytes)
+        {
+            var copies = GC.AllocateUninitializedArray<byte>(bytes);
+            var position = 0;
+            foreach (ref var row in rows)
+            {
+                if (IsPacked(row))
+                {
+                    row = row.CopyTo(copies, position);
+                    position += row.Length;
+                }
+            }
+        }
+    }
 }

@@ -119,6 +119,9 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
         return new StoredRow(packed._array, packed._offset, length);
     }
 
+    /// <summary>Copies the row into an array that holds several, and returns the copy.</summary>
+    public StoredRow CopyTo(byte[] rows, int position) => CopyOver(new StoredRow(rows, position, length));
+
     public RowWrite ToWrite() => IsTombstone ? new RowWrite(Key, null) : new RowWrite(Key, Value);
 
     /// <summary>Returns this row if it matches its checksums.</summary>

@@ -65,7 +65,9 @@ internal sealed class OpenTable
     public IEnumerable<StoredRow> Scan(KeyRange range)
     {
         var additions = Additions;
-        return Read(range).Where(row => Additions == additions || (FindTracked(row.Key)?.Addition ?? 0) <= additions);
+        return IsReadOnly
+            ? Read(range)
+            : Read(range).Where(row => Additions == additions || (FindTracked(row.Key)?.Addition ?? 0) <= additions);
     }
 
     public TrackedRow? FindTracked(ReadOnlyMemory<byte> key) => _tracked.GetValueOrDefault(key);

@@ -18,6 +18,7 @@ internal sealed class Transaction : IRowReader
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly RowTree _writes = new();
     private readonly List<OpenTable> _tables = [];
+    private readonly IRowReader _stored;
     private readonly RowOverlay _rows;
     private Dictionary<object, (RowType Type, RowValue Row)>? _loaded;
     private long _loadedBytes;
@@ -29,6 +30,7 @@ internal sealed class Transaction : IRowReader
     /// <param name="maxBytes">The limit of <see cref="Bytes"/>.</param>
     public Transaction(IRowReader rows, SchemaLevel level, long maxBytes = long.MaxValue)
     {
+        _stored = rows;
         _rows = new RowOverlay(_writes, rows);
         MaxBytes = maxBytes;
         Level = level;
@@ -43,7 +45,7 @@ internal sealed class Transaction : IRowReader
     public ILocalIndexes? LocalIndexes { get; init; }
 
     /// <summary>Whether the handler is a query's.</summary>
-    public bool IsReadOnly { get; set; }
+    public bool IsReadOnly { get; init; }
 
     /// <summary>Whether this only holds the rows of a table outside of any state, which any thread may use.</summary>
     public bool IsDetached { get; init; }
@@ -85,6 +87,9 @@ internal sealed class Transaction : IRowReader
             throw;
         }
     }
+
+    /// <summary>Reads a range. A query has no writes that its loop would have to meet, so it can read ahead.</summary>
+    public IEnumerable<StoredRow> ReadRange(KeyRange range) => IsReadOnly ? ReadStored(range) : range.SeekEach(this);
 
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Write(StoredRow.Of(key, value));
 
@@ -211,6 +216,29 @@ internal sealed class Transaction : IRowReader
         if (IsReadOnly)
         {
             throw new InvalidOperationException("a query tried to change the state; make the change in a command");
+        }
+    }
+
+    private IEnumerable<StoredRow> ReadStored(KeyRange range)
+    {
+        using var rows = _stored.ReadRange(range).GetEnumerator();
+        while (ReadNext(rows) is { } row)
+        {
+            yield return row;
+        }
+    }
+
+    private StoredRow? ReadNext(IEnumerator<StoredRow> rows)
+    {
+        RequireActive();
+        try
+        {
+            return rows.MoveNext() ? Count(rows.Current) : null;
+        }
+        catch (Exception cause) when (cause is StateDamagedException or IOException)
+        {
+            AbortCause = cause;
+            throw;
         }
     }
 

@@ -263,12 +263,8 @@ public abstract partial class TypedStateMachine
         : null;
 
     /// <summary>Begins a read-only transaction on the rows of this instance, or of another.</summary>
-    internal Transaction BeginRead(IRowReader rows, ILocalIndexes? indexes, bool hasServed)
-    {
-        var transaction = Begin(new Transaction(rows, LocalLevel with { HasServed = hasServed }) { LocalIndexes = indexes });
-        transaction.IsReadOnly = true;
-        return transaction;
-    }
+    internal Transaction BeginRead(IRowReader rows, ILocalIndexes? indexes, bool hasServed) =>
+        Begin(new Transaction(rows, LocalLevel with { HasServed = hasServed }) { LocalIndexes = indexes, IsReadOnly = true });
 
     /// <summary>Runs a query's handler. The transaction stays open, because a lazy result reads rows when it is copied.</summary>
     internal object? RunQuery(object query, Transaction transaction)
