@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.CompilerServices;
 
 namespace Raft.Actors.Serialization.Json;
@@ -5,6 +6,8 @@ namespace Raft.Actors.Serialization.Json;
 /// <summary>The input of a <see cref="DirectCodec"/>: JSON without white space. Once it is declined, it looks empty.</summary>
 internal ref struct DirectReader(ReadOnlySpan<byte> json)
 {
+    private static readonly SearchValues<byte> QuotesAndBrackets = SearchValues.Create("\"[]{}"u8);
+
     public bool IsDeclined { get; private set; }
 
     public ReadOnlySpan<byte> Rest { get; private set; } = json;
@@ -37,6 +40,91 @@ internal ref struct DirectReader(ReadOnlySpan<byte> json)
         if (!TrySkip(text))
         {
             Decline();
+        }
+    }
+
+    /// <summary>Skips the properties of a valid object up to the value of one, and declines if that does not follow.</summary>
+    /// <param name="name">The property's name, with its quotes and the colon.</param>
+    public void SkipTo(scoped ReadOnlySpan<byte> name)
+    {
+        while (!TrySkip(name) && !IsDeclined)
+        {
+            SkipString();
+            Expect(":"u8);
+            SkipValue();
+            Expect(","u8);
+        }
+    }
+
+    /// <summary>Ends a property. A codec may have read only the start of a number, such as the 1 of 1e3.</summary>
+    public void ExpectDelimiter()
+    {
+        if (!TrySkip(","u8) && Rest is not [(byte)'}'])
+        {
+            Decline();
+        }
+    }
+
+    private void SkipValue()
+    {
+        switch (Rest.IsEmpty ? ' ' : (char)Rest[0])
+        {
+            case '"':
+                SkipString();
+                break;
+            case '[' or '{':
+                SkipNested();
+                break;
+            case '-' or (>= '0' and <= '9') or 't' or 'f' or 'n':
+                SkipUntil(Rest.IndexOf((byte)','));
+                break;
+            default:
+                Decline();
+                break;
+        }
+    }
+
+    private void SkipString()
+    {
+        Expect("\""u8);
+        SkipUntil(Rest.IndexOfAny((byte)'"', (byte)'\\'));
+        while (Rest is [(byte)'\\', _, ..])
+        {
+            Skip(2);
+            SkipUntil(Rest.IndexOfAny((byte)'"', (byte)'\\'));
+        }
+
+        Expect("\""u8);
+    }
+
+    private void SkipNested()
+    {
+        Skip(1);
+        for (var depth = 1; depth > 0 && !IsDeclined;)
+        {
+            SkipUntil(Rest.IndexOfAny(QuotesAndBrackets));
+            if (Rest is [not (byte)'"' and var bracket, ..])
+            {
+                depth += (char)bracket is '[' or '{' ? 1 : -1;
+                Skip(1);
+            }
+            else
+            {
+                SkipString();
+            }
+        }
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void SkipUntil(int found)
+    {
+        if (found < 0)
+        {
+            Decline();
+        }
+        else
+        {
+            Skip(found);
         }
     }
 }

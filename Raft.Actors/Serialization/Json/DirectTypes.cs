@@ -41,6 +41,22 @@ internal static class DirectTypes
         };
     }
 
+    /// <summary>Returns some of an object's properties, in the contract's order; null if one of them has no codec.</summary>
+    public static List<DirectProperty>? FindProperties(JsonTypeInfo info, MemberInfo[] members)
+    {
+        if (info is not { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null } || !SupportsDirectCodec(info.Type))
+        {
+            return null;
+        }
+
+        var properties = JsonDefaults.DeclaredProperties(info)
+            .Where(declared => declared.AttributeProvider is MemberInfo member && members.Any(member.HasSameMetadataDefinitionAs))
+            .Select(declared => CreateProperty(info, declared, isFirst: false, depth: 0))
+            .OfType<DirectProperty>()
+            .ToList();
+        return properties.Count == members.Length ? properties : null;
+    }
+
     private static DirectCodec Create(Type definition, Type[] types, params object?[] arguments) =>
         (DirectCodec)Activator.CreateInstance(definition.MakeGenericType(types), arguments)!;
 

@@ -100,6 +100,23 @@ internal sealed class OpenTable
         return value;
     }
 
+    /// <summary>
+    /// Gets a row's JSON if its object is known to have the same values. The data check, or the write, has verified that. It does
+    /// not hold before a migration, or in a command, which may have changed the object.
+    /// </summary>
+    public bool TryGetFaithfulJson(StoredRow row, out ReadOnlySpan<byte> json)
+    {
+        json = default;
+        if (!IsReadOnly || IsInDoubt(row))
+        {
+            return false;
+        }
+
+        var stored = RowValue.Decode(row.Value);
+        json = stored.Json.Span;
+        return stored.Version == Definition.Rows.LatestVersion;
+    }
+
     /// <summary>Returns a row's key for the handler.</summary>
     public object DecodeKey(StoredRow row)
     {

@@ -20,10 +20,12 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
 {
     private readonly IndexDefinition? _index;
     private readonly KeyRange _range;
+    private readonly Projection<TRow>? _projection;
     private TableHandle? _handle;
 
-    internal RowRange(TableHandle? handle, IndexDefinition? index, KeyRange range)
+    internal RowRange(TableHandle? handle, IndexDefinition? index, KeyRange range, Projection<TRow>? projection = null)
     {
+        _projection = projection;
         _handle = handle;
         _index = index;
         _range = range;
@@ -35,7 +37,7 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
         get
         {
             var table = Handle.Open();
-            foreach (var (_, row) in Read(table, _range))
+            foreach (var row in ReadRows(table))
             {
                 yield return (TKey)table.DecodeKey(row);
             }
@@ -48,15 +50,15 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
         get
         {
             var table = Handle.Open();
-            foreach (var (_, row) in Read(table, _range))
+            foreach (var row in ReadRows(table))
             {
-                yield return (TRow)table.Load(row);
+                yield return Load(table, row);
             }
         }
     }
 
-    /// <summary>The keys of this range; null if it is a range of an index.</summary>
-    internal KeyRange? TableKeys => _index is null ? _range : null;
+    /// <summary>The keys of this range; null if it is a range of an index, or has a smaller record.</summary>
+    internal KeyRange? TableKeys => _index is null && _projection is null ? _range : null;
 
     private protected TableHandle Handle
     {
@@ -104,6 +106,18 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     public RowRange<TOrder, TKey, TRow> Reverse() => With(_range with { IsDescending = !_range.IsDescending });
 
     /// <summary>
+    /// Returns the same rows as a smaller record, so that a query decodes only the properties that it needs. They have the values
+    /// that the whole row has, whichever release wrote it.
+    /// </summary>
+    /// <typeparam name="TPart">
+    /// A type with one public constructor, whose parameters have the names and types of some properties of the table's rows.
+    /// </typeparam>
+    /// <exception cref="ArgumentException"><typeparamref name="TPart"/> does not fit the rows.</exception>
+    /// <example><code>State.Orders.As&lt;Due&gt;().Values.Sum(due => due.Amount)</code></example>
+    public RowRange<TOrder, TKey, TPart> As<TPart>()
+        where TPart : notnull => new(Handle, _index, _range, Projection<TPart>.Of(Handle.Definition.Rows));
+
+    /// <summary>
     /// Reads the next rows. The cursor is a position, so a row that keeps its place is neither missed nor repeated while others
     /// change. Two pages are not one snapshot.
     /// </summary>
@@ -129,7 +143,7 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
                 return new RowPage<TKey, TRow>(rows, cursors.Encode(last.Span));
             }
 
-            rows.Add(new((TKey)table.DecodeKey(row), (TRow)table.Load(row)));
+            rows.Add(new((TKey)table.DecodeKey(row), Load(table, row)));
             last = position;
         }
 
@@ -140,9 +154,9 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     public IEnumerator<KeyValuePair<TKey, TRow>> GetEnumerator()
     {
         var table = Handle.Open();
-        foreach (var (_, row) in Read(table, _range))
+        foreach (var row in ReadRows(table))
         {
-            yield return new((TKey)table.DecodeKey(row), (TRow)table.Load(row));
+            yield return new((TKey)table.DecodeKey(row), Load(table, row));
         }
     }
 
@@ -153,7 +167,13 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
 
     private byte[] Encode(TOrder value) => Order.Encode(value ?? throw new ArgumentNullException(nameof(value)));
 
-    private RowRange<TOrder, TKey, TRow> With(KeyRange range) => new(Handle, _index, range);
+    private RowRange<TOrder, TKey, TRow> With(KeyRange range) => new(Handle, _index, range, _projection);
+
+    private TRow Load(OpenTable table, StoredRow row) =>
+        _projection is null ? (TRow)table.Load(row) : _projection.Read(table, row);
+
+    private IEnumerable<StoredRow> ReadRows(OpenTable table) =>
+        _index is null ? table.Scan(_range) : table.Indexes.Read(_index, _range).Select(static entry => entry.Row);
 
     private KeyCodec RequireFirstParts(Type parts)
     {
