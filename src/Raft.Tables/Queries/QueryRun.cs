@@ -188,6 +188,7 @@ internal sealed class QueryRun(PendingQuery query, CheckedView view, QueryOrigin
         using var culture = InvariantCultureScope.Enter();
         var transaction = reader.BeginRead(view.Rows, view, origin.HasServed);
         transaction.LongReadCost = services.Workers.LongReadCost;
+        transaction.Workers = services.Workers.Scans;
         transaction.OnLongRead = reading => OnLongRead(reading, services.Workers.Heap);
         _transaction = transaction;
         var result = reader.RunQuery(decoded, transaction);

@@ -12,6 +12,7 @@ internal sealed record QueryWorkers
         Start = static batch => HandlerThread.Start(batch.Execute),
         MaxLongPerType = Math.Clamp(Environment.ProcessorCount / 2, 2, HandlerFaults.MaxHangingPerType / 2),
         Heap = HeapGuard.OfProcess,
+        Scans = new() { TryStart = SpareCores.OfProcess.TryStart },
     };
 
     /// <summary>Executes a batch, which may never end, without waiting for any earlier one.</summary>
@@ -22,6 +23,9 @@ internal sealed record QueryWorkers
 
     /// <summary>See <see cref="Transaction.LongReadCost"/>. About 3,000 small rows take a few milliseconds.</summary>
     public long LongReadCost { get; init; } = 2 * 1024 * 1024;
+
+    /// <summary>The further threads of a query that aggregates in parallel.</summary>
+    public ScanWorkers Scans { get; init; } = ScanWorkers.None;
 
     /// <summary>Ends long queries when memory is short; null in virtual time, where the heap must decide nothing.</summary>
     public HeapGuard? Heap { get; init; }

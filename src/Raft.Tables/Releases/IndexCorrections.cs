@@ -96,6 +96,8 @@ internal sealed class IndexCorrections(IRowReader store) : IRowReader
         public IEnumerable<StoredRow> ReadRange(KeyRange range) =>
             RowKeys.KindOf(range.From) == RowKind.Table ? store.ReadRange(range) : range.SeekEach(this);
 
+        public IEnumerable<byte[]> FindCuts(KeyRange range, int rows) => store.FindCuts(range, rows);
+
         public void Dispose()
         {
             hidden.Dispose();

@@ -21,6 +21,9 @@ internal interface IRowReader
     /// <summary>Lazily reads a range that has an upper end. Only a reader whose rows never change may read ahead.</summary>
     /// <inheritdoc cref="Seek" path="/exception"/>
     IEnumerable<StoredRow> ReadRange(KeyRange range) => range.SeekEach(this);
+
+    /// <summary>Returns ascending keys within a range, about a number of rows apart. Only a view finds any.</summary>
+    IEnumerable<byte[]> FindCuts(KeyRange range, int rows) => [];
 }
 
 /// <summary>The rows of a store at one moment. Until it is disposed, changes of the store cost more.</summary>

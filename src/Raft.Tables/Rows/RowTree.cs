@@ -62,6 +62,24 @@ internal sealed class RowTree : IRowReader
         }
     }
 
+    /// <summary>Skips a number of rows from a key on, a leaf at a time, and returns the next key; null at the end.</summary>
+    public byte[]? FindKeyAhead(byte[] from, int rows)
+    {
+        var (first, position, _) = Locate(from);
+        position += rows;
+        for (var leaf = first; leaf is not null; leaf = leaf.Next)
+        {
+            if (position < leaf.Count)
+            {
+                return leaf[position].VerifyKey().ToArray();
+            }
+
+            position -= leaf.Count;
+        }
+
+        return null;
+    }
+
     /// <summary>Stores a row, and returns the one that it replaces.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public StoredRow? Put(StoredRow row)

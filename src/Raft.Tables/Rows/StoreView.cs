@@ -81,6 +81,15 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
 
     public IEnumerable<StoredRow> ReadRange(KeyRange range) => Read(range, verifies: true);
 
+    // The cuts need not be keys of this view, so the store's present rows will do.
+    public IEnumerable<byte[]> FindCuts(KeyRange range, int rows)
+    {
+        for (var cut = FindKeyAhead(range.From, rows); cut is not null && range.Contains(cut); cut = FindKeyAhead(cut, rows))
+        {
+            yield return cut;
+        }
+    }
+
     public void Dispose()
     {
         _undo = null;
@@ -125,6 +134,14 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
             {
                 yield return verifies ? batch[i].Verify() : batch[i];
             }
+        }
+    }
+
+    private byte[]? FindKeyAhead(byte[] from, int rows)
+    {
+        lock (storeLock)
+        {
+            return (_source ?? throw CreateClosedException()).Rows.FindKeyAhead(from, rows);
         }
     }
 

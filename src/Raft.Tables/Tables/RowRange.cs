@@ -118,6 +118,38 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
         where TPart : notnull => new(Handle, _index, _range, Projection<TPart>.Of(Handle.Definition.Rows));
 
     /// <summary>
+    /// Cuts the range into consecutive parts, aggregates them on several threads, and combines their results in the range's
+    /// order. All parts show the query's one state. A small range, and any range in a command, is one part.
+    /// </summary>
+    /// <typeparam name="TResult">The type of the result.</typeparam>
+    /// <param name="aggregate">
+    /// Computes the result of a part, which may be empty. It runs on several threads at once, and so do the table's migrations.
+    /// </param>
+    /// <param name="combine">
+    /// Combines the result so far with that of the next part. Where the range is cut may differ from call to call, so a sum of
+    /// floating-point numbers may be rounded differently.
+    /// </param>
+    /// <exception cref="InvalidOperationException">In a query, a function uses the state other than through its part.</exception>
+    /// <example><code>State.Orders.AggregateInParallel(part => part.Values.Sum(o => o.Amount), (a, b) => a + b)</code></example>
+    public TResult AggregateInParallel<TResult>(
+        Func<RowRange<TOrder, TKey, TRow>, TResult> aggregate, Func<TResult, TResult, TResult> combine)
+    {
+        ArgumentNullException.ThrowIfNull(aggregate);
+        ArgumentNullException.ThrowIfNull(combine);
+        if (!Handle.Open().IsReadOnly)
+        {
+            return aggregate(this);
+        }
+
+        var definition = Handle.Definition;
+        var scan = new ParallelScan<TResult>(Handle.Transaction, _range, _index?.Prefix ?? definition.Prefix, AggregatePart);
+        return scan.Run(combine);
+
+        TResult AggregatePart(Transaction part, KeyRange range) =>
+            aggregate(new(new TableHandle(definition, () => part), _index, range, _projection));
+    }
+
+    /// <summary>
     /// Reads the next rows. The cursor is a position, so a row that keeps its place is neither missed nor repeated while others
     /// change. Two pages are not one snapshot.
     /// </summary>

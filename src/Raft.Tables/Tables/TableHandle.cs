@@ -7,6 +7,8 @@ internal sealed class TableHandle(TableDefinition definition, Func<Transaction> 
 {
     public TableDefinition Definition => definition;
 
+    public Transaction Transaction => current();
+
     /// <summary>Creates a table outside of any state, such as one of the initial state. Its objects are never saved.</summary>
     public static TableHandle CreateDetached(Type key, Type row)
     {

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Runtime.ExceptionServices;
 using Raft.Tables.Json;
 using Raft.Tables.Rows;
@@ -24,6 +25,9 @@ internal sealed class Transaction : IRowReader
     private long _loadedBytes;
     private long _readCost;
     private volatile bool _hasEnded;
+
+    // The query of which this is a part, and with which it ends.
+    private Transaction? _whole;
 
     /// <param name="rows">The rows before the transaction.</param>
     /// <param name="level">How rows are stored.</param>
@@ -59,6 +63,15 @@ internal sealed class Transaction : IRowReader
     /// <summary>Called each time that this much has been read. It may abort the transaction.</summary>
     public Action<Transaction>? OnLongRead { get; set; }
 
+    /// <summary>The threads on which a query may aggregate a range.</summary>
+    public ScanWorkers Workers { get; set; } = ScanWorkers.None;
+
+    /// <summary>
+    /// Whether a <see cref="ParallelScan{TResult}"/> runs. Any use is then refused, because it would otherwise work only in the
+    /// parts that happen to run on the query's thread.
+    /// </summary>
+    public bool IsSplit { get; set; }
+
     /// <summary>The size of the writes and the result.</summary>
     public long Bytes { get; private set; }
 
@@ -90,6 +103,39 @@ internal sealed class Transaction : IRowReader
 
     /// <summary>Reads a range. A query has no writes that its loop would have to meet, so it can read ahead.</summary>
     public IEnumerable<StoredRow> ReadRange(KeyRange range) => IsReadOnly ? ReadStored(range) : range.SeekEach(this);
+
+    /// <summary>Cuts a query's range of a table or an index into at least one part, in the order of reading.</summary>
+    public List<KeyRange> Split(KeyRange range, byte[] prefix)
+    {
+        List<KeyRange> parts = [range];
+        using var cuts = _stored.FindCuts(range.Below(prefix), Workers.RowsPerPart).GetEnumerator();
+        while (MoveNext(cuts))
+        {
+            var cut = cuts.Current[prefix.Length..];
+            parts[^1] = parts[^1].EndingBefore(cut);
+            parts.Add(range.StartingAt(cut));
+        }
+
+        if (range.IsDescending)
+        {
+            parts.Reverse();
+        }
+
+        return parts;
+    }
+
+    /// <summary>Creates a transaction for the calling thread, with this query's rows and limits.</summary>
+    public Transaction CreatePart() => new(_stored, Level)
+    {
+        _whole = this,
+        IsReadOnly = true,
+        LocalIndexes = LocalIndexes,
+        LongReadCost = LongReadCost,
+        OnLongRead = OnLongRead,
+    };
+
+    /// <summary>Counts what a part has read as this query's own, because each part may stay below the limit.</summary>
+    public void CountReadsOf(Transaction part) => Count(part.RowsRead, part._readCost);
 
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Write(StoredRow.Of(key, value));
 
@@ -202,7 +248,14 @@ internal sealed class Transaction : IRowReader
 
     public void RequireActive()
     {
-        if (_hasEnded || (_thread != Environment.CurrentManagedThreadId && !IsDetached))
+        if (IsSplit)
+        {
+            throw new InvalidOperationException(
+                "the state was used within AggregateInParallel; read only the part that its function gets, and look up other "
+                + "rows before or after the call");
+        }
+
+        if (_hasEnded || _whole is { _hasEnded: true } || (_thread != Environment.CurrentManagedThreadId && !IsDetached))
         {
             throw new InvalidOperationException(
                 "the state or a command's context was used after its handler had ended, or on another thread; use them only "
@@ -222,18 +275,20 @@ internal sealed class Transaction : IRowReader
     private IEnumerable<StoredRow> ReadStored(KeyRange range)
     {
         using var rows = _stored.ReadRange(range).GetEnumerator();
-        while (ReadNext(rows) is { } row)
+        while (MoveNext(rows))
         {
+            var row = rows.Current;
+            Count(row);
             yield return row;
         }
     }
 
-    private StoredRow? ReadNext(IEnumerator<StoredRow> rows)
+    private bool MoveNext(IEnumerator stored)
     {
         RequireActive();
         try
         {
-            return rows.MoveNext() ? Count(rows.Current) : null;
+            return stored.MoveNext();
         }
         catch (Exception cause) when (cause is StateDamagedException or IOException)
         {
@@ -244,20 +299,23 @@ internal sealed class Transaction : IRowReader
 
     private StoredRow? Count(StoredRow? read)
     {
-        if (read is not { } row || RowKeys.KindOf(row.KeySpan) is not (RowKind.Table or RowKind.Index))
+        if (read is { } row && RowKeys.KindOf(row.KeySpan) is RowKind.Table or RowKind.Index)
         {
-            return read;
+            Count(rows: 1, cost: row.Length + CostPerRow);
         }
 
-        RowsRead++;
-        _readCost += row.Length + CostPerRow;
+        return read;
+    }
+
+    private void Count(long rows, long cost)
+    {
+        RowsRead += rows;
+        _readCost += cost;
         if (_readCost > LongReadCost && OnLongRead is { } notify)
         {
             _readCost = 0;
             notify(this);
         }
-
-        return read;
     }
 
     private void SaveCounts() => _tables.ForEach(static table => table.SaveCount());
