@@ -49,6 +49,7 @@ try
         ["orders-quota", .. var options] => await QuotaCommand.RunAsync(options),
         ["orders-replay", .. var options] => await ReplayCommand.RunAsync(options),
         ["tpcc", .. var options] => await TpccCommand.RunAsync(options),
+        ["deploy", "check", .. var options] => await DataCheckCommand.RunAsync(options),
         ["deploy", .. var options] => await DeployCommand.RunAsync(options),
         ["registry-node", .. var settings] => await RegistryProcesses.RunNodeAsync(settings),
         ["shop-node", .. var settings] => await RaftShopNode.RunAsync(settings),
@@ -128,7 +129,10 @@ static int Usage()
           tpcc      a mix derived from TPC-C versus PostgreSQL with two standbys; loading, a report and point reads; 7 minutes
                     [--warehouses N] [--sides raft,postgres,raft@EXECUTABLE] [--phases report,mix,reads] [--turns N]
                     [--seconds S] [--warm-up S] [--serial N requests whose results are compared]
+                    [--reports rows,record,parallel: whole rows, a smaller record, and that on several threads]
           deploy    rolling deploys under load: a new unique index, its rollback, a bad row and a migration [--rows N]
+          deploy check   the time for which the data check of a migration keeps a server unready
+                    [--rows N] [--sides raft,raft@EXECUTABLE] [--turns N]
 
         The sides of compare, each as KIND, or as KIND@EXECUTABLE for another build of these benchmarks:
         """);

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net.Http.Json;
 using System.Text.Json;
 using Raft.Benchmarks.Processes;
+using static Raft.Benchmarks.Deploys.RegistryProcesses;
 
 namespace Raft.Benchmarks.Deploys;
 
@@ -12,13 +12,10 @@ namespace Raft.Benchmarks.Deploys;
 /// </summary>
 internal sealed class DeployCommand(RegistryProcesses group, long rows)
 {
-    private const int BatchSize = 1000;
+    private const int PageSize = 20_000;
     private const int Clients = 4;
 
     private static readonly TimeSpan ThinkTime = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(5);
-    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
     private readonly int[] _inFlight = new int[group.Count];
     private volatile int _drained = -1;
@@ -31,28 +28,15 @@ internal sealed class DeployCommand(RegistryProcesses group, long rows)
     public static async Task<int> RunAsync(string[] arguments)
     {
         var options = new CommandOptions("deploy", arguments, "rows", "directory");
-        using var group = new RegistryProcesses(options.Directory("deploy"));
+        using var group = new RegistryProcesses(options.Directory("deploy"), ProcessGroup.BenchmarkExecutable);
         return await new DeployCommand(group, options.Number("rows", 1_000_000)).RunAsync();
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var timeout = new CancellationTokenSource(StepTimeout);
-        while (!await condition())
-        {
-            await Task.Delay(PollInterval, timeout.Token);
-        }
     }
 
     private async Task<int> RunAsync()
     {
         group.StartAll();
-        await Task.WhenAll(Enumerable.Range(0, group.Count).Select(UntilReadyAsync));
-        for (var first = 0L; first < rows; first += BatchSize)
-        {
-            await PostAsync(0, $"add?first={first}&count={Math.Min(BatchSize, rows - first)}");
-        }
-
+        await Task.WhenAll(Enumerable.Range(0, group.Count).Select(group.UntilReadyAsync));
+        await group.AddCustomersAsync(rows);
         var load = Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => LoadAsync()));
         await RollOutAsync("same build", release: 1);
         await RollOutAsync("new unique index", release: 2);
@@ -64,9 +48,9 @@ internal sealed class DeployCommand(RegistryProcesses group, long rows)
         await load;
 
         var stored = 0L;
-        for (var first = 0L; first < rows; first += 20 * BatchSize)
+        for (var first = 0L; first < rows; first += PageSize)
         {
-            var page = await PostAsync(0, $"visits?first={first}&end={first + (20 * BatchSize)}");
+            var page = await group.PostAsync(0, $"visits?first={first}&end={first + PageSize}");
             stored += long.Parse(page, CultureInfo.InvariantCulture);
         }
 
@@ -81,7 +65,7 @@ internal sealed class DeployCommand(RegistryProcesses group, long rows)
         {
             await RestartAsync(server, release);
             var start = Stopwatch.StartNew();
-            await UntilReadyAsync(server);
+            await group.UntilReadyAsync(server);
             seconds.Add($"{start.Elapsed.TotalSeconds:0.0}");
             _drained = -1;
         }
@@ -99,14 +83,14 @@ internal sealed class DeployCommand(RegistryProcesses group, long rows)
     private async Task TryUnconvertibleRowAsync()
     {
         var id = rows / 2;
-        await PostAsync(1, $"rename?id={id}&name=Mary Ann Lee");
+        await group.PostAsync(1, $"rename?id={id}&name=Mary Ann Lee");
         await RestartAsync(0, release: 3);
-        await UntilAsync(async () => (await FindUnreadinessAsync(0))?.Contains($"{id}", StringComparison.Ordinal) != false);
+        await UntilAsync(async () => (await group.FindUnreadinessAsync(0))?.Contains($"{id}", StringComparison.Ordinal) != false);
         await UntilStatusAsync(static status => status.GetProperty("dataProgress").GetArrayLength() == 0);
-        var reason = await FindUnreadinessAsync(0) ?? throw new InvalidOperationException("an unfit release became ready");
+        var reason = await group.FindUnreadinessAsync(0) ?? throw new InvalidOperationException("an unfit release became ready");
         Console.WriteLine($"unconvertible row: {reason}");
-        await PostAsync(1, $"rename?id={id}&name=Mary Lee");
-        await UntilReadyAsync(0);
+        await group.PostAsync(1, $"rename?id={id}&name=Mary Lee");
+        await group.UntilReadyAsync(0);
     }
 
     private async Task RestartAsync(int server, int release)
@@ -141,11 +125,11 @@ internal sealed class DeployCommand(RegistryProcesses group, long rows)
         {
             if (Random.Shared.Next(4) == 0)
             {
-                await PostAsync(server, $"add?first={rows + Interlocked.Increment(ref _inserts)}&count=1");
+                await group.PostAsync(server, $"add?first={rows + Interlocked.Increment(ref _inserts)}&count=1");
             }
             else
             {
-                await PostAsync(server, $"visit?id={Random.Shared.NextInt64(rows)}");
+                await group.PostAsync(server, $"visit?id={Random.Shared.NextInt64(rows)}");
                 Interlocked.Increment(ref _visits);
             }
         }
@@ -161,27 +145,6 @@ internal sealed class DeployCommand(RegistryProcesses group, long rows)
         }
     }
 
-    private async Task<string> PostAsync(int server, string path)
-    {
-        using var response = await Http.PostAsync($"{group.UrlOf(server)}/{path}", content: null);
-        return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
-    }
-
     private Task UntilStatusAsync(Func<JsonElement, bool> condition) =>
-        UntilAsync(async () => condition(await Http.GetFromJsonAsync<JsonElement>($"{group.UrlOf(0)}/raft/status")));
-
-    private Task UntilReadyAsync(int server) => UntilAsync(async () => await FindUnreadinessAsync(server) is null);
-
-    private async Task<string?> FindUnreadinessAsync(int server)
-    {
-        try
-        {
-            using var response = await Http.GetAsync($"{group.UrlOf(server)}/raft/health/ready");
-            return response.IsSuccessStatusCode ? null : await response.Content.ReadAsStringAsync();
-        }
-        catch (HttpRequestException)
-        {
-            return "it does not listen yet";
-        }
-    }
+        UntilAsync(async () => condition(await group.GetStatusAsync(0)));
 }

@@ -29,7 +29,7 @@ internal sealed class PostgresTpccNode(NpgsqlDataSource database) : TpccNode
             return await CopyAsync(batch);
         }
 
-        var arguments = ValuesOf(request);
+        var arguments = request is SumUndelivered ? [] : ValuesOf(request);
         var placeholders = string.Join(", ", Enumerable.Range(1, arguments.Length).Select(static number => $"${number}"));
         return (decimal)(await ExecuteAsync($"select {request.GetType().Name}({placeholders})", arguments))!;
     }

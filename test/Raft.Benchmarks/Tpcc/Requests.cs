@@ -16,7 +16,7 @@ internal sealed record OrderStatus(int Warehouse, int District, int Customer, st
 internal sealed record StockLevel(int Warehouse, int District, int Threshold) : IRaftQuery<decimal>;
 
 /// <summary>The report, which TPC-C lacks. It scans all order lines.</summary>
-internal sealed record SumUndelivered : IRaftQuery<decimal>;
+internal sealed record SumUndelivered(ReportForm Form) : IRaftQuery<decimal>;
 
 /// <summary>A point read, which TPC-C lacks.</summary>
 internal sealed record GetPrice(int Item) : IRaftQuery<decimal>;
@@ -26,6 +26,14 @@ internal sealed record CountViolations(int Warehouse) : IRaftQuery<decimal>;
 
 /// <summary>Stores one batch of the <see cref="Population"/>.</summary>
 internal sealed record Populate(BatchKind Kind, int Warehouse, int District, int First) : IRaftCommand<decimal>;
+
+/// <summary>How the report is written. PostgreSQL runs one statement for all, on as many cores as it likes.</summary>
+internal enum ReportForm
+{
+    Rows,
+    Record,
+    Parallel,
+}
 
 internal enum BatchKind
 {

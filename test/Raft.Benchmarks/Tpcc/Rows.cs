@@ -18,6 +18,9 @@ internal sealed record Order(int Warehouse, int District, int Customer, DateTime
 
 internal sealed record OrderLine(int Item, int Supplier, DateTime? Delivered, int Quantity, decimal Amount, string Info);
 
+/// <summary>The part of an <see cref="OrderLine"/> that the report needs.</summary>
+internal sealed record Due(DateTime? Delivered, decimal Amount);
+
 internal sealed record History(
     int Warehouse, int District, int HomeWarehouse, int HomeDistrict, int Customer, DateTime At, decimal Amount, string Data);
 

@@ -10,6 +10,7 @@ namespace Raft.Benchmarks.Tpcc;
 internal sealed class TpccCommand(CommandOptions options)
 {
     private const string AllPhases = "report,mix,reads";
+    private const string AllReports = "rows,record,parallel";
     private const int FewClients = 12;
     private const int ManyClients = 64;
 
@@ -18,6 +19,7 @@ internal sealed class TpccCommand(CommandOptions options)
 
     private readonly string[] _names = options.Text("sides", "raft,postgres").Split(',');
     private readonly string[] _phases = options.Text("phases", AllPhases).Split(',');
+    private readonly ReportForm[] _reports = Array.ConvertAll(options.Text("reports", AllReports).Split(','), ParseForm);
     private readonly long _warehouses = options.Number("warehouses", 4);
     private readonly long _seconds = options.Number("seconds", 4);
     private readonly List<ShopProcesses> _sides = [];
@@ -26,7 +28,7 @@ internal sealed class TpccCommand(CommandOptions options)
 
     public static Task<int> RunAsync(string[] arguments)
     {
-        string[] names = ["warehouses", "sides", "phases", "serial", "seconds", "warm-up", "turns", "directory"];
+        string[] names = ["warehouses", "sides", "phases", "reports", "serial", "seconds", "warm-up", "turns", "directory"];
         return new TpccCommand(new CommandOptions("tpcc", arguments, names)).RunAsync();
     }
 
@@ -38,11 +40,22 @@ internal sealed class TpccCommand(CommandOptions options)
         _ => throw new UsageException($"--sides {name}: use raft, postgres or raft@EXECUTABLE"),
     };
 
-    private static async Task<(string, double)[]> ReportAsync(ShopProcesses side)
+    private static ReportForm ParseForm(string name) => Enum.TryParse<ReportForm>(name, ignoreCase: true, out var form)
+        ? form
+        : throw new UsageException($"--reports {name}: use one or more of {AllReports}");
+
+    private static async Task<(string, double)[]> ReportAsync(ShopProcesses side, ReportForm form)
     {
-        var alone = await side.LoadAsync("report");
-        var beside = await side.LoadAsync("mix-during-report");
-        return [("Report, s", alone.Seconds), ("Longest request beside it, ms", beside.Max)];
+        // An earlier build knows only the command without a form.
+        var argument = form == ReportForm.Rows ? string.Empty : $" {form}";
+        var alone = await side.LoadAsync($"report{argument}");
+        var beside = await side.LoadAsync($"mix-during-report{argument}");
+        return
+        [
+            ($"Report ({form}), s", alone.Seconds),
+            ($"Median request beside it ({form}), ms", beside.P50),
+            ($"Longest request beside it ({form}), ms", beside.Max),
+        ];
     }
 
     private static async Task<(string, double)[]> ReadAsync(ShopProcesses side) =>
@@ -60,7 +73,11 @@ internal sealed class TpccCommand(CommandOptions options)
             _sides.AddRange(_names.Select((name, side) => CreateSide(name, $"{options.Directory("tpcc")}-{side}")));
             await AlternateAsync(1, PopulateAsync);
             await CompareResultsAsync();
-            await AlternateAsync(TurnsOf("report"), ReportAsync);
+            foreach (var form in _reports)
+            {
+                await AlternateAsync(TurnsOf("report"), side => ReportAsync(side, form));
+            }
+
             await AlternateAsync(1, WarmUpAsync);
             await AlternateAsync(TurnsOf("mix"), MixAsync);
             await AlternateAsync(TurnsOf("reads"), ReadAsync);

@@ -38,6 +38,8 @@ internal abstract class TpccNode
 
     private static int Parse(string number) => int.Parse(number, CultureInfo.InvariantCulture);
 
+    private static ReportForm FormOf(string[] words) => words is [var name] ? Enum.Parse<ReportForm>(name) : ReportForm.Rows;
+
     private static GetPrice DrawPointRead() => new(1 + Random.Shared.Next(Population.Items));
 
     private object DrawTransaction() => new Terminal(Random.Shared, _warehouses).Next();
@@ -49,8 +51,8 @@ internal abstract class TpccNode
         ["serial", var count] => string.Join(' ', await RunSeriallyAsync(Parse(count))),
         ["mix", var clients, var seconds] => (await LoadAsync(DrawTransaction, Parse(clients), Parse(seconds))).Encode(),
         ["read", var clients, var seconds] => (await LoadAsync(DrawPointRead, Parse(clients), Parse(seconds))).Encode(),
-        ["report"] => (await ReportAsync(clients: 0)).Encode(),
-        ["mix-during-report"] => (await ReportAsync(LightClients)).Encode(),
+        ["report", .. var form] => (await ReportAsync(FormOf(form), clients: 0)).Encode(),
+        ["mix-during-report", .. var form] => (await ReportAsync(FormOf(form), LightClients)).Encode(),
         ["audit", var warehouse] => $"{await SendAsync(new CountViolations(Parse(warehouse)))}",
         [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
         _ => throw new UsageException($"unknown command {command[0]}"),
@@ -78,8 +80,10 @@ internal abstract class TpccNode
             results.Add(await RunAsync(terminal.Next()));
         }
 
-        results.Add(await RunAsync(new SumUndelivered()));
-        return results;
+        var sums = await Task.WhenAll(Enum.GetValues<ReportForm>().Select(form => RunAsync(new SumUndelivered(form))));
+        return sums.Distinct().ToList() is [var sum]
+            ? [.. results, sum]
+            : throw new InvalidOperationException($"the forms of the report returned {string.Join(", ", sums)}");
     }
 
     private Task<WorkloadResult> LoadAsync(Func<object> draw, int clients, int seconds)
@@ -94,10 +98,10 @@ internal abstract class TpccNode
     }
 
     /// <summary>Returns the report's duration, with the latencies of the clients beside it.</summary>
-    private async Task<WorkloadResult> ReportAsync(int clients)
+    private async Task<WorkloadResult> ReportAsync(ReportForm form, int clients)
     {
         var clock = Stopwatch.StartNew();
-        var report = Task.Run(() => RunAsync(new SumUndelivered()));
+        var report = Task.Run(() => RunAsync(new SumUndelivered(form)));
         var load = Task.WhenAll(Enumerable.Range(0, clients).Select(_ => RunUntilAsync(report)));
         await report;
         clock.Stop();

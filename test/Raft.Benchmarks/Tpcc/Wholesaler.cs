@@ -19,10 +19,19 @@ internal sealed class Wholesaler : TypedStateMachine<WholesaleTables>
         Command<Delivery, decimal>(delivery => Enumerable.Range(1, Population.Districts).Sum(id => DeliverOldest(delivery, id)));
         Query<OrderStatus, decimal>(ReadLastOrder);
         Query<StockLevel, decimal>(CountScarceItems);
-        Query<SumUndelivered, decimal>(_ => State.Lines.Values.Where(line => line.Delivered is null).Sum(line => line.Amount));
+        Query<SumUndelivered, decimal>(Report);
         Query<GetPrice, decimal>(query => State.Items[query.Item].Price);
         Query<CountViolations, decimal>(query => CheckConditions(query.Warehouse).Count(isMet => !isMet));
     }
+
+    private static decimal SumDues(IEnumerable<Due> dues) => dues.Where(due => due.Delivered is null).Sum(due => due.Amount);
+
+    private decimal Report(SumUndelivered report) => report.Form switch
+    {
+        ReportForm.Rows => State.Lines.Values.Where(line => line.Delivered is null).Sum(line => line.Amount),
+        ReportForm.Record => SumDues(State.Lines.As<Due>().Values),
+        _ => State.Lines.As<Due>().AggregateInParallel(part => SumDues(part.Values), decimal.Add),
+    };
 
     private decimal Enter(NewOrder request)
     {
