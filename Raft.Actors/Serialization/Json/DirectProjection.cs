@@ -19,7 +19,8 @@ internal static class DirectProjection
     /// <param name="sources">The object's member for each parameter.</param>
     public static DirectProjection<T>? Compile<T>(JsonTypeInfo info, ConstructorInfo constructor, MemberInfo[] sources)
     {
-        if (DirectTypes.FindProperties(info, sources) is not { } properties)
+        if (DirectTypes.FindProperties(info, sources) is not { } properties
+            || !properties.TrueForAll(static property => DirectReader.IsUnambiguous(property.Label)))
         {
             return null;
         }
@@ -32,7 +33,7 @@ internal static class DirectProjection
             var value = values[Array.FindIndex(sources, property.Info.HasSameMetadataDefinitionAs)];
             var codec = Expression.Constant(property.Codec);
             var read = codec.Type.GetMethod(nameof(DirectCodec<>.Read))!;
-            steps.Add(Expression.Call(reader, nameof(DirectReader.SkipTo), null, SpanOf(property.Label[1..])));
+            steps.Add(Expression.Call(reader, nameof(DirectReader.SkipTo), null, SpanOf(property.Label)));
             steps.Add(Expression.Assign(value, Expression.Call(codec, read, reader)));
             steps.Add(Expression.Call(reader, nameof(DirectReader.ExpectDelimiter), null));
         }

@@ -14,6 +14,9 @@ internal ref struct DirectReader(ReadOnlySpan<byte> json)
 
     public readonly bool IsComplete => !IsDeclined && Rest.IsEmpty;
 
+    /// <summary>Returns whether a label's name cannot follow a string, so that its first quote cannot end one.</summary>
+    public static bool IsUnambiguous(ReadOnlySpan<byte> label) => !":,]} "u8.Contains(label[2]);
+
     public void Decline()
     {
         IsDeclined = true;
@@ -44,14 +47,24 @@ internal ref struct DirectReader(ReadOnlySpan<byte> json)
     }
 
     /// <summary>Skips the properties of a valid object up to the value of one, and declines if that does not follow.</summary>
-    /// <param name="name">The property's name, with its quotes and the colon.</param>
-    public void SkipTo(scoped ReadOnlySpan<byte> name)
+    /// <param name="label">The JSON before the value, such as <c>,"Name":</c>. It must be <see cref="IsUnambiguous"/>.</param>
+    public void SkipTo(scoped ReadOnlySpan<byte> label)
     {
-        while (!TrySkip(name) && !IsDeclined)
+        while (!TrySkip(label[1..]) && !IsDeclined)
         {
-            SkipString();
-            Expect(":"u8);
-            SkipValue();
+            // After a brace, the label could be that of a nested object's property.
+            var found = Rest.IndexOf(label);
+            if (found < 0 || !Rest[..found].Contains((byte)'{'))
+            {
+                SkipUntil(found);
+            }
+            else
+            {
+                SkipString();
+                Expect(":"u8);
+                SkipValue();
+            }
+
             Expect(","u8);
         }
     }

@@ -19,6 +19,10 @@ internal sealed record KeyRange(byte[] From, byte[]? Before, bool IsDescending =
     public bool Contains(ReadOnlySpan<byte> key) =>
         key.SequenceCompareTo(From) >= 0 && (Before is null || key.SequenceCompareTo(Before) < 0);
 
+    /// <summary>Returns whether reading ends before it reaches a key.</summary>
+    public bool EndsBefore(ReadOnlySpan<byte> key) =>
+        IsDescending ? key.SequenceCompareTo(From) < 0 : Before is not null && key.SequenceCompareTo(Before) >= 0;
+
     /// <summary>Returns the part that is read after a key.</summary>
     public KeyRange ResumingAfter(byte[] key) => IsDescending ? EndingBefore(key) : StartingAt([.. key, 0]);
 

@@ -12,7 +12,9 @@ namespace Raft.Tables.Rows;
 /// </remarks>
 internal sealed class MemoryRowStore(UndoBudget? undoBudget = null) : IRowStore
 {
-    private const int MaxPackedBytes = 2048;
+    /// <summary>A larger row is never overwritten, so a reader needs no copy of it.</summary>
+    public const int MaxPackedBytes = 2048;
+
     private const int CellAlignment = 16;
 
     private readonly RowTree _rows = new();
@@ -83,7 +85,7 @@ internal sealed class MemoryRowStore(UndoBudget? undoBudget = null) : IRowStore
     public IStoreView TakeView()
     {
         var budget = undoBudget ?? UndoBudget.OfProcess;
-        var view = new StoreView(_rows, _lock, IsPacked, budget);
+        var view = new StoreView(_rows, _lock, Unpack, budget);
         budget.Register(view);
         _views.RemoveAll(static weak => StoreView.GetOpen(weak) is null);
         _views.Add(new WeakReference<StoreView>(view));
@@ -100,10 +102,8 @@ internal sealed class MemoryRowStore(UndoBudget? undoBudget = null) : IRowStore
             ? (row.Length + CellAlignment - 1) / CellAlignment * CellAlignment
             : null;
 
-    private static bool IsPacked(StoredRow row) => CellBytesOf(row) is not null;
-
     /// <summary>Returns a row that never changes, for one whose key is verified.</summary>
-    private static StoredRow Unpack(StoredRow row) => IsPacked(row) ? row.Copy() : row;
+    private static StoredRow Unpack(StoredRow row) => CellBytesOf(row) is null ? row : row.Copy();
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private StoredRow Pack(StoredRow row)

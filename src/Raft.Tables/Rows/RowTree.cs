@@ -34,28 +34,12 @@ internal sealed class RowTree : IRowReader
     /// <summary>Returns the row at a key, without verifying its value.</summary>
     public StoredRow? Find(ReadOnlySpan<byte> key) => Locate(key) is (var leaf, var position, true) ? leaf[position] : null;
 
-    /// <summary>Returns all rows, or those from a key on, unverified. The tree must not change meanwhile.</summary>
-    public IEnumerable<StoredRow> Scan(byte[]? from = null)
+    /// <summary>Returns all rows, unverified. The tree must not change meanwhile.</summary>
+    public IEnumerable<StoredRow> Scan()
     {
-        var (first, position, _) = from is null ? (FindFirstLeaf(), 0, false) : Locate(from);
-        for (var leaf = first; leaf is not null; leaf = leaf.Next)
+        for (var leaf = FindFirstLeaf(); leaf is not null; leaf = leaf.Next)
         {
-            for (; position < leaf.Count; position++)
-            {
-                yield return leaf[position];
-            }
-
-            position = 0;
-        }
-    }
-
-    /// <summary>Returns the rows below a key in descending order, unverified. The tree must not change meanwhile.</summary>
-    public IEnumerable<StoredRow> ScanBackward(byte[] before)
-    {
-        var (first, end, _) = Locate(before);
-        for (var leaf = first; leaf is not null; leaf = leaf.Previous)
-        {
-            for (var position = (leaf == first ? end : leaf.Count) - 1; position >= 0; position--)
+            for (var position = 0; position < leaf.Count; position++)
             {
                 yield return leaf[position];
             }
@@ -265,6 +249,49 @@ internal sealed class RowTree : IRowReader
         {
             _root = only;
             only.Parent = null;
+        }
+    }
+
+    /// <summary>Steps through a range, while the tree does not change. It verifies the keys, but not the values.</summary>
+    public ref struct Cursor
+    {
+        private readonly KeyRange _range;
+        private TreeNode? _leaf;
+        private int _position;
+
+        /// <summary>Starts at the first row of a range, which must have an upper end if it is descending.</summary>
+        public Cursor(RowTree tree, KeyRange range)
+        {
+            _range = range;
+            (_leaf, _position, _) = tree.Locate(range.IsDescending ? range.Before : range.From);
+            _position -= range.IsDescending ? 0 : 1;
+            MoveNext();
+        }
+
+        public StoredRow Current { get; private set; }
+
+        public readonly bool HasRow => _leaf is not null;
+
+        public void MoveNext()
+        {
+            _position += _range.IsDescending ? -1 : 1;
+            if (_position < 0)
+            {
+                _leaf = _leaf!.Previous;
+                _position = (_leaf?.Count ?? 0) - 1;
+            }
+            else if (_position == _leaf!.Count)
+            {
+                _leaf = _leaf.Next;
+                _position = 0;
+            }
+
+            if (_leaf is not null)
+            {
+                // A damaged key could end the range early, or hide another row.
+                Current = _leaf[_position];
+                _leaf = _range.EndsBefore(Current.VerifyKey()) ? null : _leaf;
+            }
         }
     }
 

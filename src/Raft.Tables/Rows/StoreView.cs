@@ -8,9 +8,9 @@ namespace Raft.Tables.Rows;
 /// </summary>
 /// <param name="current">The store's rows.</param>
 /// <param name="storeLock">The lock under which they change.</param>
-/// <param name="isPacked">Returns whether the store may overwrite a row, so that a reader needs a copy.</param>
+/// <param name="unpack">Returns a copy of a row if the store may overwrite it.</param>
 /// <param name="budget">Limits that memory.</param>
-internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow, bool> isPacked, UndoBudget budget)
+internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow, StoredRow> unpack, UndoBudget budget)
     : IStoreView
 {
     // The store's writer waits for at most one batch.
@@ -29,7 +29,7 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
     private volatile RowTree? _undo = new();
 
     // A handler may keep a closed view, which must not keep a store in memory that has since been replaced.
-    private volatile Source? _source = new(current, isPacked);
+    private volatile Source? _source = new(current, unpack);
     private volatile bool _hasExpired;
     private long _undoBytes;
 
@@ -103,19 +103,21 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
         Dispose();
     }
 
-    private static IEnumerator<StoredRow> Scan(RowTree rows, KeyRange range) =>
-        (range.IsDescending ? rows.ScanBackward(range.Before!) : rows.Scan(range.From)).GetEnumerator();
+    private static bool NeedsCopy(StoredRow row) => row.Length <= MemoryRowStore.MaxPackedBytes;
 
-    /// <summary>Returns the next row of a range; null at its end. A damaged key could end it early, or hide a row.</summary>
-    private static StoredRow? Next(IEnumerator<StoredRow> rows, KeyRange range)
+    /// <summary>Replaces the rows that need a copy, and have a given size in all, by copies in one array.</summary>
+    private static void Copy(Span<StoredRow> rows, int bytes)
     {
-        if (!rows.MoveNext())
+        var copies = GC.AllocateUninitializedArray<byte>(bytes);
+        var position = 0;
+        foreach (ref var row in rows)
         {
-            return null;
+            if (NeedsCopy(row))
+            {
+                row = row.CopyTo(copies, position);
+                position += row.Length;
+            }
         }
-
-        var row = rows.Current;
-        return range.Contains(row.VerifyKey()) ? row : null;
     }
 
     private IEnumerable<StoredRow> Read(KeyRange range, bool verifies)
@@ -132,7 +134,7 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
 
             for (var i = 0; i < batch.Count; i++)
             {
-                yield return verifies ? batch[i].Verify() : batch[i];
+                yield return verifies ? batch[i].VerifyValue() : batch[i];
             }
         }
     }
@@ -176,54 +178,37 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
     /// <summary>Merges the store and the undo log. Returns what remains of the range; null at its end.</summary>
     private KeyRange? ReadBatch(KeyRange range, int maxRows, List<StoredRow> batch)
     {
-        var undo = _undo ?? throw CreateClosedException();
-        var source = _source ?? throw CreateClosedException();
-        using var originals = Scan(undo, range);
-        using var rows = Scan(source.Rows, range);
-        var original = Next(originals, range);
-        var row = Next(rows, range);
+        var originals = new RowTree.Cursor(_undo ?? throw CreateClosedException(), range);
+        var rows = new RowTree.Cursor((_source ?? throw CreateClosedException()).Rows, range);
         var direction = range.IsDescending ? -1 : 1;
         var copiedBytes = 0;
-        KeyRange? rest = null;
-        for (var count = 1; rest is null && (original is not null || row is not null); count++)
+        var last = default(StoredRow);
+        for (var count = 0; (originals.HasRow || rows.HasRow) && count < maxRows && copiedBytes < MaxCopiedBytes; count++)
         {
-            var order = original is null ? -1 : (direction * row?.KeySpan.SequenceCompareTo(original.Value.KeySpan)) ?? 1;
-            var next = order < 0 ? row!.Value : original!.Value;
-            if (!next.IsTombstone)
+            var order = !originals.HasRow ? -1
+                : !rows.HasRow ? 1
+                : direction * rows.Current.KeySpan.SequenceCompareTo(originals.Current.KeySpan);
+            last = order < 0 ? rows.Current : originals.Current;
+            if (!last.IsTombstone)
             {
-                batch.Add(next);
-                copiedBytes += source.IsPacked(next) ? next.Length : 0;
+                batch.Add(last);
+                copiedBytes += NeedsCopy(last) ? last.Length : 0;
             }
 
-            row = order <= 0 ? Next(rows, range) : row;
-            original = order >= 0 ? Next(originals, range) : original;
-            if ((count == maxRows || copiedBytes >= MaxCopiedBytes) && (row ?? original) is not null)
+            if (order <= 0)
             {
-                rest = range.ResumingAfter(next.KeySpan.ToArray());
+                rows.MoveNext();
+            }
+
+            if (order >= 0)
+            {
+                originals.MoveNext();
             }
         }
 
-        source.Unpack(CollectionsMarshal.AsSpan(batch), copiedBytes);
-        return rest;
+        Copy(CollectionsMarshal.AsSpan(batch), copiedBytes);
+        return originals.HasRow || rows.HasRow ? range.ResumingAfter(last.KeySpan.ToArray()) : null;
     }
 
-    private sealed record Source(RowTree Rows, Func<StoredRow, bool> IsPacked)
-    {
-        public StoredRow Unpack(StoredRow row) => IsPacked(row) ? row.Copy() : row;
-
-        /// <summary>Replaces the packed rows, which have a given size in all, by copies in one array.</summary>
-        public void Unpack(Span<StoredRow> rows, int bytes)
-        {
-            var copies = GC.AllocateUninitializedArray<byte>(bytes);
-            var position = 0;
-            foreach (ref var row in rows)
-            {
-                if (IsPacked(row))
-                {
-                    row = row.CopyTo(copies, position);
-                    position += row.Length;
-                }
-            }
-        }
-    }
+    private sealed record Source(RowTree Rows, Func<StoredRow, StoredRow> Unpack);
 }

@@ -120,13 +120,21 @@ internal readonly struct StoredRow(byte[] array, int offset, int length)
     }
 
     /// <summary>Copies the row into an array that holds several, and returns the copy.</summary>
-    public StoredRow CopyTo(byte[] rows, int position) => CopyOver(new StoredRow(rows, position, length));
+    public StoredRow CopyTo(byte[] rows, int position)
+    {
+        Span.CopyTo(rows.AsSpan(position));
+        return new StoredRow(rows, position, length);
+    }
 
     public RowWrite ToWrite() => IsTombstone ? new RowWrite(Key, null) : new RowWrite(Key, Value);
 
     /// <summary>Returns this row if it matches its checksums.</summary>
     /// <exception cref="StateDamagedException">It does not.</exception>
     public StoredRow Verify() => IsKeyIntact() && IsValueIntact() ? this : throw Damaged();
+
+    /// <summary>Returns this row, whose key is already verified, if its value matches its checksum.</summary>
+    /// <exception cref="StateDamagedException">It does not.</exception>
+    public StoredRow VerifyValue() => IsValueIntact() ? this : throw Damaged();
 
     /// <summary>Returns the key if it matches its checksum.</summary>
     /// <exception cref="StateDamagedException">It does not.</exception>

@@ -14,7 +14,7 @@ internal sealed partial record Mutation
         ForTyped("queries: a view shows a later row", "Typed/Rows/StoreView.cs",
             "isOriginalNearest ? original : source.Unpack(row)", "source.Unpack(row)"),
         ForTyped("queries: a scan shows a later row", "Typed/Rows/StoreView.cs",
-            "var original = Next(originals, range);", "var original = range == KeyRange.All ? Next(originals, range) : null;"),
+            "order < 0 ? rows.Current :", "order < 0 || (order == 0 && range.Before is not null) ? rows.Current :"),
         ForTyped("queries: a view lacks the local indexes", "Typed/Releases/DataCheck.cs",
             "HasCorrections ? _corrections.TakeView(rows) : null", "null"),
         ForTyped("queries: a second run reports the index of the first", "Typed/Queries/QueryLauncher.cs",
