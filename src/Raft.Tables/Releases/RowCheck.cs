@@ -45,7 +45,8 @@ internal static class RowCheck
         try
         {
             stored = RowValue.Decode(row.Value, defaults);
-            value = type.Read(stored);
+            value = type.Read(stored, out var wasReadDirectly);
+            stored = stored with { WasReadDirectly = wasReadDirectly };
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {

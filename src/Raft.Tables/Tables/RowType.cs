@@ -17,6 +17,9 @@ internal sealed record RowMigration(
 
     /// <summary>The names of the application's two methods.</summary>
     public string Functions { get; init; } = string.Empty;
+
+    /// <summary>The codec of <see cref="OldType"/>; null until its first use.</summary>
+    public RowCodec? OldCodec { get; set; }
 }
 
 /// <summary>
@@ -85,15 +88,26 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         var codec = CodecOf(row);
         var json = Complete(row).Span;
         row.Defaults?.RequireConstant(row.Json.Span);
-        codec.RequireUnalteredIn(codec.Read(json), json);
+        var stored = codec.Read(json);
+        codec.RequireUnalteredIn(stored, json);
         if (row.Version != LatestVersion
-            && JsonDifference.Find(Codec.Type, Codec.WriteUnverified(Read(row)), Codec.WriteUnverified(Read(row)))
-                is { } varying)
+            && JsonDifference.Find(Codec.Type, WriteMigrated(stored, row), WriteMigrated(codec.Read(json), row)) is { } varying)
         {
             throw new NotSupportedException(
                 $"its migration gives '{varying}' another value each time; compute it from the old row, without a clock or "
                 + "a new ID");
         }
+    }
+
+    /// <summary>Migrates the object of a row for a comparison. Reading the row has shown that nothing is lost.</summary>
+    private byte[] WriteMigrated(object value, RowValue row)
+    {
+        for (var stage = StageOf(row); stage < _migrations.Count; stage++)
+        {
+            value = _migrations[stage].Up(value) ?? throw ReturnedNull(stage);
+        }
+
+        return Codec.WriteUnverified(value);
     }
 
     /// <summary>Converts the object of a row from its stored type to the one that handlers see.</summary>
@@ -184,7 +198,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     }
 
     /// <summary>Returns the name of a property of a row that holds data, and that this release lacks; null if none.</summary>
-    public string? FindUnknown(RowValue row) => CodecOf(row).FindUnknown(Complete(row).Span);
+    public string? FindUnknown(RowValue row) => row.WasReadDirectly ? null : CodecOf(row).FindUnknown(Complete(row).Span);
 
     public RowCodec CodecOf(RowValue row) => CodecAt(StageOf(row));
 
@@ -250,7 +264,8 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
 
     private bool ReadsAs(RowValue row, object value) => Codec.Rewrite(value, Codec.Write(Read(row))) is null;
 
-    public RowCodec CodecAt(int stage) => stage == _migrations.Count ? Codec : codecOf(_migrations[stage].OldType);
+    public RowCodec CodecAt(int stage) =>
+        stage == _migrations.Count ? Codec : _migrations[stage].OldCodec ??= codecOf(_migrations[stage].OldType);
 
     public int VersionOf(int stage) => stage == 0 ? 0 : _migrations[stage - 1].Version;
 
