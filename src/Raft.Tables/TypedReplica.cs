@@ -36,7 +36,7 @@ internal sealed class TypedReplica : IReplicaLayer
         _state = state;
         _typed = typed;
         _faults = new(replica);
-        _checker = new(replica, condition, state, typed);
+        _checker = new(replica, condition, state, typed, new(workers.Scans, () => workers.CreateMachine(replica, typed)));
         _evaluator = new(replica, typed, _faults, _checker);
         _backfill = new(replica, condition, state, typed, _faults, _checker);
         _timers = new(replica, condition, state, () => typed.Rows.Timers);

@@ -74,20 +74,12 @@ internal sealed class QueryLauncher(
 
         if (_readers.Count == 0)
         {
-            _readers.Push(CreateReader());
+            _readers.Push(workers.CreateMachine(replica, typed));
         }
 
         _view ??= typed.Machine.GetCheck(typed.Level.Build).Extend(typed.Rows.Store.TakeView());
         var origin = new QueryOrigin(typed.Rows.StoreIdentity, typed.HasServed);
         _runs.Add(new QueryRun(query, _view, origin, query.Queued.CreateResponse(state)));
         return null;
-    }
-
-    private TypedStateMachine CreateReader()
-    {
-        var factory = workers.Factory ?? replica.Factory;
-        var reader = TypedStateMachine.Unwrap(factory())!;
-        reader.RequireDistinctFrom(typed.Machine);
-        return reader;
     }
 }

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Tables.Serving;
 using Raft.Tables.Tables;
@@ -24,7 +25,7 @@ internal sealed record QueryWorkers
     /// <summary>See <see cref="Transaction.LongReadCost"/>. About 3,000 small rows take a few milliseconds.</summary>
     public long LongReadCost { get; init; } = 2 * 1024 * 1024;
 
-    /// <summary>The further threads of a query that aggregates in parallel.</summary>
+    /// <summary>The further threads of a query that aggregates in parallel, and of the data check.</summary>
     public ScanWorkers Scans { get; init; } = ScanWorkers.None;
 
     /// <summary>Ends long queries when memory is short; null in virtual time, where the heap must decide nothing.</summary>
@@ -32,4 +33,11 @@ internal sealed record QueryWorkers
 
     /// <summary>Creates a worker's instance of the state machine; null to use the replica's factory.</summary>
     public Func<IStateMachine>? Factory { get; init; }
+
+    public TypedStateMachine CreateMachine(ReplicaContext replica, TypedState typed)
+    {
+        var machine = TypedStateMachine.Unwrap((Factory ?? replica.Factory)())!;
+        machine.RequireDistinctFrom(typed.Machine);
+        return machine;
+    }
 }

@@ -121,6 +121,9 @@ internal sealed class DataCheck : ILocalIndexes
     /// <summary>Returns whether a row of a table was seen with entries that this build would not write.</summary>
     public bool IsOutdated(TableDefinition table) => _outdated.Contains(table);
 
+    /// <summary>Returns whether the scan of the rows has yet to pass a key.</summary>
+    public bool WillScan(ReadOnlySpan<byte> key) => _rowScan.WillReach(key);
+
     public bool HasFinding(ReadOnlySpan<byte> key) => Findings.Contains(key);
 
     public string? FindMissingRow(TableDefinition table, IndexDefinition index)

@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Logging;
+using Raft.Tables.Json;
 using Raft.Tables.Rows;
 using Raft.Tables.Tables;
 
@@ -35,11 +36,15 @@ internal static class RowCheck
     /// <param name="rows">The state, for its stored defaults.</param>
     /// <param name="row">The row.</param>
     /// <param name="maxBytes">The size limit of the transaction that will store a migrated or newly indexed row.</param>
-    public static RowVerdict Run(StateSchema schema, IRowReader rows, StoredRow row, long maxBytes)
+    public static RowVerdict Run(StateSchema schema, IRowReader rows, StoredRow row, long maxBytes) =>
+        Run(schema, schema.GetDefaults(schema.FindTable(row.KeySpan), rows), row, maxBytes);
+
+    /// <summary>Checks a row without reading the state, given the stored defaults of its table.</summary>
+    public static RowVerdict Run(
+        StateSchema schema, ImmutableDictionary<int, StoredDefaults> defaults, StoredRow row, long maxBytes)
     {
         var table = schema.FindTable(row.KeySpan);
         var type = table?.Rows ?? schema.Root!;
-        var defaults = schema.GetDefaults(table, rows);
         RowValue stored;
         object value;
         try

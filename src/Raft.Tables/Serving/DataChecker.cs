@@ -10,7 +10,8 @@ namespace Raft.Tables.Serving;
 /// Runs a replica's <see cref="DataCheck"/>, in time slices between its other work. The application's code runs on the handlers'
 /// thread, and may hang on a row. That row then counts as unusable (a finding) until a later attempt returns in time.
 /// </summary>
-internal sealed class DataChecker(ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed)
+internal sealed class DataChecker(
+    ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed, CheckWorkers workers)
 {
     private const int MaxStepsPerSlice = 16 * 1024;
 
@@ -27,6 +28,9 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
 
     // The check that has steps left to run; null if it is complete.
     private DataCheck? _incomplete;
+
+    // The rows that the scan is at; null between slices, when they may change.
+    private CheckBlock? _block;
 
     // What the last report was based on. While one build leads, nearly every transaction leaves that as it is.
     private (DataCheck Check, long Changes)? _reportedCheck;
@@ -199,6 +203,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         if (_incomplete is null)
         {
             _busySince = null;
+            workers.Release();
             return;
         }
 
@@ -214,7 +219,7 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         var end = Now + TimeSpan.FromTicks(Math.Clamp(otherWork.Ticks, MinSlice.Ticks, MaxSlice.Ticks));
         _hanging.RemoveAll(static earlier => !earlier.IsHanging);
         var watch = new HandlerWatch();
-        if (!replica.RunHandlers(() => RunSteps(watch, end), watch, replica.Settings.Transactions.Timeout))
+        if (!TryRunSteps(watch, end))
         {
             _hanging.Add(watch);
             _incomplete!.TryStep(row => GiveUp(row, "its code did not return within raft.transactions.timeout"));
@@ -222,6 +227,19 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
         }
 
         _sliceEndedAt = Now;
+    }
+
+    private bool TryRunSteps(HandlerWatch watch, TimeSpan end)
+    {
+        try
+        {
+            return replica.RunHandlers(() => RunSteps(watch, end), watch, replica.Settings.Transactions.Timeout);
+        }
+        finally
+        {
+            _block?.Close();
+            _block = null;
+        }
     }
 
     /// <summary>Runs on the handlers' thread, so it must not use the actor's context.</summary>
@@ -250,11 +268,31 @@ internal sealed class DataChecker(ReplicaContext replica, StateCondition conditi
             return GiveUp(row, $"its code still hung on {_hanging.Count} other rows");
         }
 
+        var block = FindBlock(row);
         var handler = watch.Enter();
-        var verdict = EffectCheck.Covers(row)
+        var verdict = block?.CheckNext(typed.Machine.Schema) ?? (EffectCheck.Covers(row)
             ? EffectCheck.Run(typed.Machine, row, typed.Outbox)
-            : RowCheck.Run(typed.Machine.Schema, typed.Rows.Store, row, replica.Settings.Transactions.MaxBytes);
+            : RowCheck.Run(typed.Machine.Schema, typed.Rows.Store, row, replica.Settings.Transactions.MaxBytes));
         return watch.TryExit(handler) ? verdict : null;
+    }
+
+    /// <summary>Returns the block whose next row this is; null unless the scan has reached it in a table.</summary>
+    private CheckBlock? FindBlock(StoredRow row)
+    {
+        if (_block?.IsNext(row) == true)
+        {
+            return _block;
+        }
+
+        if (!_incomplete!.WillScan(row.KeySpan) || typed.Machine.Schema.FindTable(row.KeySpan) is not { } table)
+        {
+            return null;
+        }
+
+        _block?.Close();
+        _block = new CheckBlock(typed.Rows.Store, table, row, workers.MaxRowsPerBlock, replica.Settings.Transactions.MaxBytes);
+        workers.Start(_block);
+        return _block;
     }
 
     private RowVerdict GiveUp(StoredRow row, string reason)

@@ -4,10 +4,10 @@ using Raft.Tables.Rows;
 
 namespace Raft.Tables.Tables;
 
-/// <summary>How a query's <see cref="ParallelScan{TResult}"/> is divided.</summary>
+/// <summary>How a long scan is divided among threads.</summary>
 internal sealed record ScanWorkers
 {
-    /// <summary>Runs all parts on the query's own thread.</summary>
+    /// <summary>Runs all parts on the scan's own thread.</summary>
     public static ScanWorkers None { get; } = new();
 
     /// <summary>The size of a part. So many small rows take a few milliseconds.</summary>
