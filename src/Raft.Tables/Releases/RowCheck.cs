@@ -58,12 +58,17 @@ internal static class RowCheck
             return new RowVerdict(Describe("read", table, row, cause)) { IsUnreadable = true };
         }
 
-        // The remaining problems concern only the row itself, so its indexes still list it.
+        // The remaining problems concern only the row itself, so its indexes still list it. Their functions may change the
+        // object, so they come second.
+        var alteration = FindAlteration(type, table, row, stored, value);
         var verdict = table is null ? default : CheckIndexes(table, row, stored, value);
+        if (alteration is not null)
+        {
+            return verdict with { Finding = alteration };
+        }
+
         try
         {
-            table?.RequireSameKey(row.KeySpan);
-            type.RequireFaithful(stored);
             var growth = MeasureConverted(type, stored, value) - stored.Json.Length;
             if (stored.Version != type.LatestVersion || verdict.LocalKeys is not null)
             {
@@ -76,6 +81,20 @@ internal static class RowCheck
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
             return verdict with { Finding = Describe("store", table, row, cause) };
+        }
+    }
+
+    private static string? FindAlteration(RowType type, TableDefinition? table, StoredRow row, RowValue stored, object value)
+    {
+        try
+        {
+            table?.RequireSameKey(row.KeySpan);
+            type.RequireFaithful(stored, value);
+            return null;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            return Describe("store", table, row, cause);
         }
     }
 

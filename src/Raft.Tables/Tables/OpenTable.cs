@@ -138,7 +138,7 @@ internal sealed class OpenTable
             var value = Definition.Rows.Read(stored, out var wasReadDirectly);
             if (isInDoubt)
             {
-                Definition.Rows.RequireFaithful(stored);
+                Definition.Rows.RequireFaithful(stored, value);
             }
 
             stored = stored with { WasReadDirectly = wasReadDirectly };

@@ -82,8 +82,10 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
             : row.Json;
 
     /// <summary>Verifies that a readable row reads as it was stored, and the same each time.</summary>
+    /// <param name="row">The row.</param>
+    /// <param name="value">The object that was just read from it.</param>
     /// <exception cref="Exception">It does not, or the application's code has failed.</exception>
-    public void RequireFaithful(RowValue row)
+    public void RequireFaithful(RowValue row, object value)
     {
         var codec = CodecOf(row);
         var json = Complete(row).Span;
@@ -91,7 +93,7 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         var stored = codec.Read(json);
         codec.RequireUnalteredIn(stored, json);
         if (row.Version != LatestVersion
-            && JsonDifference.Find(Codec.Type, WriteMigrated(stored, row), WriteMigrated(codec.Read(json), row)) is { } varying)
+            && JsonDifference.Find(Codec.Type, Codec.WriteUnverified(value), WriteMigrated(stored, row)) is { } varying)
         {
             throw new NotSupportedException(
                 $"its migration gives '{varying}' another value each time; compute it from the old row, without a clock or "

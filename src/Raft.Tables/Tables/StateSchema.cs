@@ -292,7 +292,7 @@ internal sealed class StateSchema
             state = Root!.Read(stored);
             if (isInDoubt)
             {
-                Root.RequireFaithful(stored);
+                Root.RequireFaithful(stored, state);
             }
         }
         catch (Exception cause)
