@@ -2,6 +2,7 @@ using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Hosting.Health;
 using Raft.Tables;
+using Raft.Tables.Queries;
 using Raft.Tables.Rows;
 using Raft.TestKit.Servers;
 using Raft.Tests.Infrastructure;
@@ -353,6 +354,45 @@ public sealed class DataCheckTests
         group.Do(static (IndexedRegistry next) => next.Data.Remove(7));
         release.SetResult();
         Assert.Equal(99, group.Get(static (IndexedRegistry next) => next.ByName.Keys.Count()));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Spare_threads_save_the_check_work_but_change_no_result(bool canCreateMachine)
+    {
+        var group = Start(servers: 1);
+        var isSpare = false;
+        var ownChecks = 0;
+        var workers = new QueryWorkers { Scans = new() { RowsPerPart = 20, TryStart = RunAhead } };
+        group.Configure = environment => environment with { Layer = new TypedLayer { Queries = workers } };
+
+        Deploy(group, Create);
+
+        Assert.Contains($"cannot compute the index by-name for the row {Fingerprint.Of(50)}", group.Status.ReleaseConflict);
+        Assert.Equal(canCreateMachine, ownChecks < 10);
+        Assert.Contains("by-name lacks a row", group.Fail(static (IndexedRegistry next) => next.ByName.Contains("Ann")).Reason);
+        group.Do(static (IndexedRegistry next) => next.Data.Remove(50));
+        Assert.Equal(99, group.Get(static (IndexedRegistry next) => next.ByName.Keys.Count()));
+
+        IndexedRegistry Create()
+        {
+            var isOwn = !isSpare;
+            Assert.True(isOwn || canCreateMachine);
+            return new(person =>
+            {
+                ownChecks += isOwn ? 1 : 0;
+                Assert.NotEqual("Ann 50", person.Name);
+            });
+        }
+
+        bool RunAhead(Action work)
+        {
+            isSpare = true;
+            work();
+            isSpare = false;
+            return true;
+        }
     }
 
     [Fact]

@@ -86,6 +86,7 @@ public sealed class GeneratedReleaseTests(ITestOutputHelper output)
 
             void RunTrials()
             {
+                new ProjectionTrial(seed, older.GetType(entry)!, newer.GetType(entry)!, edits[i].Unshared).Run();
                 var isKept = CreateTrial().Run();
                 if (corrected.GetType(entry) is not { } third)
                 {

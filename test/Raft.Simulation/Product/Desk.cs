@@ -36,6 +36,9 @@ internal sealed record Receipt(string Key, long[] Writes, long Number, long Tick
 /// <summary>A row that handlers change at random. The releases index it in different ways.</summary>
 internal sealed record Card(int Color, int Seat, string Padding);
 
+/// <summary>A smaller record of a <see cref="Card"/>.</summary>
+internal sealed record Seated(int Seat);
+
 /// <summary>The data that all releases store for a key: its writes, and its pending timers.</summary>
 internal class Folder
 {
@@ -149,6 +152,15 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
     private static Permit RequireGradeOtherThan(int grade, Permit permit) =>
         permit.Grade == grade ? throw new ArithmeticException($"a permit has the grade {grade}") : permit;
 
+    private static void CompareAggregateWithScan<TOrder>(RowRange<TOrder, (string Key, int Number), Card> cards)
+    {
+        var seats = cards.As<Seated>().AggregateInParallel(
+            static part => part.Select(static card => (card.Key, card.Value.Seat)).ToList(),
+            static (all, next) => [.. all, .. next]);
+        HandlerCheck.Require(
+            seats.SequenceEqual(cards.Select(static card => (card.Key, card.Value.Seat))), "an aggregate has seen other rows");
+    }
+
     private void DeclarePermits(Defect defect)
     {
         if (defect == Defect.FailingIndex)
@@ -219,6 +231,12 @@ internal abstract class Desk<TFolder> : TypedStateMachine<Drawer<TFolder>>
         for (var color = 0; color < Colors; color++)
         {
             CompareIndexWithTable(color);
+        }
+
+        CompareAggregateWithScan(State.Cards.Reverse());
+        if (_byColor is not null)
+        {
+            CompareAggregateWithScan(_byColor);
         }
 
         return [.. State.Folders.GetValueOrDefault(audit.Key)?.Writes ?? []];

@@ -17,8 +17,13 @@ internal sealed class LongQueries(TypedService service)
 
     private SimulatedCluster Cluster => service.Cluster;
 
-    public QueryWorkers CreateWorkers(Replica replica) =>
-        new() { Start = batch => Start(replica, batch), MaxLongPerType = 1, LongReadCost = 8 * 1024 };
+    public QueryWorkers CreateWorkers(Replica replica) => new()
+    {
+        Start = batch => Start(replica, batch),
+        MaxLongPerType = 1,
+        LongReadCost = 8 * 1024,
+        Scans = new() { RowsPerPart = 5, TryStart = TryRunAhead },
+    };
 
     public async Task RunAsync(RaftClient client)
     {
@@ -29,6 +34,18 @@ internal sealed class LongQueries(TypedService service)
             await Task.WhenAll(Enumerable.Range(0, count).Select(_ => Cluster.TryAsync(AuditAsync(client, key))));
             await Cluster.DelayAsync(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(3)));
         }
+    }
+
+    /// <summary>Stands for a spare thread that is so fast that it leaves nothing to the scan's own.</summary>
+    private bool TryRunAhead(Action work)
+    {
+        var isSpare = _random.Chance(0.3);
+        if (isSpare)
+        {
+            work();
+        }
+
+        return isSpare;
     }
 
     private void Start(Replica replica, QueryBatch batch)

@@ -83,9 +83,19 @@ internal sealed class ReleaseSource
         namespace {{Namespace}} {
         public sealed record Entry({{_key}} Key, {{_row}} Row);
         {{string.Join('\n', Declarations)}}
+        {{string.Join('\n', ListParts())}}
         }
 
         """;
+
+    /// <summary>Declares a smaller record for each property of the row, and one with all of them in reverse.</summary>
+    private IEnumerable<string> ListParts()
+    {
+        var parameters = _row.Declared!.Members.ConvertAll(static member => $"{member.Type} {member.Name}");
+        return parameters.Append(string.Join(", ", Enumerable.Reverse(parameters)))
+            .Where(static list => list.Length > 0)
+            .Select(static (list, number) => $"public sealed record Part{number}({list});");
+    }
 
     private Member[] CreateProperties(Func<TypeUse> createType) =>
         [.. Enumerable.Range(0, _random.Next(2, 4)).Select(_ => new Member(CreateName('P'), createType()))];
