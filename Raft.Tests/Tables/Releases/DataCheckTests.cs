@@ -362,6 +362,7 @@ public sealed class DataCheckTests
     public void Spare_threads_save_the_check_work_but_change_no_result(bool canCreateMachine)
     {
         var group = Start(servers: 1);
+        Assert.IsNotAssignableFrom<RaftFailure>(group.Ask(new TakeSnapshot()));
         var isSpare = false;
         var ownChecks = 0;
         var workers = new QueryWorkers { Scans = new() { RowsPerPart = 20, TryStart = RunAhead } };

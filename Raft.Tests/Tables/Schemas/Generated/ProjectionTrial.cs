@@ -57,7 +57,7 @@ internal sealed class ProjectionTrial(int seed, Type older, Type newer, HashSet<
     private static TypedStateMachine Create(Type entry, bool migrates)
     {
         Type[] types = [entry.GetProperty("Row")!.PropertyType, entry.Assembly.GetType(entry.Assembly.GetName().Name!)!];
-        return (TypedStateMachine)Activator.CreateInstance(typeof(Release<,>).MakeGenericType(types), migrates)!;
+        return (TypedStateMachine)Activator.CreateInstance(typeof(Release<,>).MakeGenericType(types), [migrates])!;
     }
 
     private RaftEnvironment Configure(RaftEnvironment environment) => environment with
