@@ -365,13 +365,17 @@ public sealed class DataCheckTests
         Assert.IsNotAssignableFrom<RaftFailure>(group.Ask(new TakeSnapshot()));
         var isSpare = false;
         var ownChecks = 0;
+        var spareChecks = 0;
         var workers = new QueryWorkers { Scans = new() { RowsPerPart = 20, TryStart = RunAhead } };
         group.Configure = environment => environment with { Layer = new TypedLayer { Queries = workers } };
 
         Deploy(group, Create);
 
         Assert.Contains($"cannot compute the index by-name for the row {Fingerprint.Of(50)}", group.Status.ReleaseConflict);
-        Assert.Equal(canCreateMachine, ownChecks < 10);
+        Assert.Equal(canCreateMachine ? 100 : 0, spareChecks);
+
+        // The scan repeats only the finding. Because of that finding, the other 99 rows are checked again after their backfill.
+        Assert.Equal(canCreateMachine ? 1 + 99 : 100 + 99, ownChecks);
         Assert.Contains("by-name lacks a row", group.Fail(static (IndexedRegistry next) => next.ByName.Contains("Ann")).Reason);
         group.Do(static (IndexedRegistry next) => next.Data.Remove(50));
         Assert.Equal(99, group.Get(static (IndexedRegistry next) => next.ByName.Keys.Count()));
@@ -382,7 +386,7 @@ public sealed class DataCheckTests
             Assert.True(isOwn || canCreateMachine);
             return new(person =>
             {
-                ownChecks += isOwn ? 1 : 0;
+                _ = isOwn ? ownChecks++ : spareChecks++;
                 Assert.NotEqual("Ann 50", person.Name);
             });
         }

@@ -11,11 +11,12 @@ namespace Raft.Tables.Releases;
 /// </summary>
 internal sealed class CheckBlock
 {
-    // A block takes a millisecond or two, and what is left of it at the end of a time slice is discarded.
+    // So many simple rows take a millisecond or two, which is worth waking a thread.
     private const int MaxRows = 512;
     private const int MaxBytes = 256 * 1024;
 
     private readonly List<StoredRow> _rows = [];
+    private readonly TableDefinition _table;
     private readonly ImmutableDictionary<int, StoredDefaults> _defaults;
     private readonly long _maxTransactionBytes;
     private readonly PassedRow?[] _passed;
@@ -24,13 +25,14 @@ internal sealed class CheckBlock
     private volatile int _front;
     private int _back;
 
-    /// <param name="store">The state. The block's verdicts hold only until it changes.</param>
+    /// <param name="store">The state. A verdict holds as long as its row's bytes and the table's defaults do.</param>
     /// <param name="table">The table.</param>
     /// <param name="first">The row that the scan has reached.</param>
     /// <param name="maxRows">A further limit on the number of rows.</param>
     /// <param name="maxTransactionBytes">The size limit of the transaction that will store a row.</param>
     public CheckBlock(IRowStore store, TableDefinition table, StoredRow first, int maxRows, long maxTransactionBytes)
     {
+        _table = table;
         _defaults = table.Schemas.GetDefaults(store);
         _maxTransactionBytes = maxTransactionBytes;
         using var view = store.TakeView();
@@ -50,6 +52,8 @@ internal sealed class CheckBlock
     public bool IsFull { get; }
 
     public bool HasUnclaimedRows => _front < Volatile.Read(ref _back);
+
+    public bool HasDefaultsOf(IRowReader store) => _table.Schemas.GetDefaults(store) == _defaults;
 
     public bool IsNext(StoredRow row) => _front < _rows.Count && _rows[_front].HasSameBytes(row);
 

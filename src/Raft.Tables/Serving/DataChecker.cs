@@ -29,7 +29,7 @@ internal sealed class DataChecker(
     // The check that has steps left to run; null if it is complete.
     private DataCheck? _incomplete;
 
-    // The rows that the scan is at; null between slices, when they may change.
+    // The scan's next rows. They outlast a slice, in which slow code would never reach the spare threads' verdicts.
     private CheckBlock? _block;
 
     // What the last report was based on. While one build leads, nearly every transaction leaves that as it is.
@@ -203,6 +203,7 @@ internal sealed class DataChecker(
         if (_incomplete is null)
         {
             _busySince = null;
+            CloseBlock();
             workers.Release();
             return;
         }
@@ -218,8 +219,13 @@ internal sealed class DataChecker(
         var otherWork = _busySince is null ? TimeSpan.Zero : Now - _sliceEndedAt;
         var end = Now + TimeSpan.FromTicks(Math.Clamp(otherWork.Ticks, MinSlice.Ticks, MaxSlice.Ticks));
         _hanging.RemoveAll(static earlier => !earlier.IsHanging);
+        if (_block?.HasDefaultsOf(typed.Rows.Store) == false)
+        {
+            CloseBlock();
+        }
+
         var watch = new HandlerWatch();
-        if (!TryRunSteps(watch, end))
+        if (!replica.RunHandlers(() => RunSteps(watch, end), watch, replica.Settings.Transactions.Timeout))
         {
             _hanging.Add(watch);
             _incomplete!.TryStep(row => GiveUp(row, "its code did not return within raft.transactions.timeout"));
@@ -229,17 +235,10 @@ internal sealed class DataChecker(
         _sliceEndedAt = Now;
     }
 
-    private bool TryRunSteps(HandlerWatch watch, TimeSpan end)
+    private void CloseBlock()
     {
-        try
-        {
-            return replica.RunHandlers(() => RunSteps(watch, end), watch, replica.Settings.Transactions.Timeout);
-        }
-        finally
-        {
-            _block?.Close();
-            _block = null;
-        }
+        _block?.Close();
+        _block = null;
     }
 
     /// <summary>Runs on the handlers' thread, so it must not use the actor's context.</summary>
@@ -289,7 +288,7 @@ internal sealed class DataChecker(
             return null;
         }
 
-        _block?.Close();
+        CloseBlock();
         _block = new CheckBlock(typed.Rows.Store, table, row, workers.MaxRowsPerBlock, replica.Settings.Transactions.MaxBytes);
         workers.Start(_block);
         return _block;
