@@ -73,7 +73,7 @@ internal sealed class ParallelScan<TResult>(
             _threads++;
         }
 
-        while (!HasEnded(_taken) && TryRunNext())
+        while (!HasEnded(_taken) && TryRunNext(isSpare: false))
         {
         }
 
@@ -124,12 +124,12 @@ internal sealed class ParallelScan<TResult>(
 
     private void RunRemaining()
     {
-        while (TryRunNext())
+        while (TryRunNext(isSpare: true))
         {
         }
     }
 
-    private bool TryRunNext()
+    private bool TryRunNext(bool isSpare)
     {
         int part;
         lock (_gate)
@@ -142,7 +142,7 @@ internal sealed class ParallelScan<TResult>(
             part = _begun++;
         }
 
-        var outcome = RunPart(_parts[part]);
+        var outcome = RunPart(_parts[part], isSpare);
         lock (_gate)
         {
             _isStopped |= outcome.Failure is not null;
@@ -153,9 +153,10 @@ internal sealed class ParallelScan<TResult>(
         return true;
     }
 
-    private Outcome RunPart(KeyRange keys)
+    private Outcome RunPart(KeyRange keys, bool isSpare)
     {
         var part = query.CreatePart();
+        part.Yields = isSpare;
         try
         {
             using var culture = InvariantCultureScope.Enter();

@@ -15,6 +15,7 @@ internal sealed class Transaction : IRowReader
     private const int BytesPerLoadedRow = 128;
 
     private const int CostPerRow = 512;
+    private const int RowsPerYield = 128;
 
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly RowTree _writes = new();
@@ -71,6 +72,9 @@ internal sealed class Transaction : IRowReader
     /// parts that happen to run on the query's thread.
     /// </summary>
     public bool IsSplit { get; set; }
+
+    /// <summary>Whether this is a part on a spare thread, which hands its core to any other thread that waits for one.</summary>
+    public bool Yields { get; set; }
 
     /// <summary>The size of the writes and the result.</summary>
     public long Bytes { get; private set; }
@@ -311,6 +315,11 @@ internal sealed class Transaction : IRowReader
     {
         RowsRead += rows;
         _readCost += cost;
+        if (Yields && RowsRead % RowsPerYield == 0)
+        {
+            Thread.Yield();
+        }
+
         if (_readCost > LongReadCost && OnLongRead is { } notify)
         {
             _readCost = 0;
