@@ -146,10 +146,11 @@ public sealed class ParallelAggregateTests : IDisposable
         var cores = new SpareCores(1);
 
         Assert.True(cores.TryStart(() => _meeting.SignalAndWait(Timeout)));
-        Assert.False(cores.TryStart(static () => { }));
-
+        var isLentTwice = cores.TryStart(static () => { });
         Assert.True(_meeting.SignalAndWait(Timeout));
+
         Assert.True(SpinWait.SpinUntil(() => cores.TryStart(static () => { }), Timeout));
+        Assert.False(isLentTwice);
     }
 
     private static int Sum(RowRange<int, int, int> range) =>
