@@ -23,7 +23,7 @@ internal static class ExpiryCommand
     {
         var options = new CommandOptions("expiry", arguments, "keys", "servers", "seconds");
         var count = (int)options.Number("keys", 1_000_000);
-        var expiresAt = TimeSpan.FromSeconds(options.Number("seconds", 60));
+        var expiresAt = TimeSpan.FromSeconds(options.Number("seconds", 120));
         var servers = (int)options.Number("servers", 3);
         await using var cluster = RaftTestCluster.Start(
             servers, static raft => raft.AddDictionary<int, string>("codes"), NullLoggerFactory.Instance);
