@@ -82,6 +82,13 @@ internal sealed class HttpHosts(HostGroup group) : IDisposable
         return await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonElement>();
     }
 
+    /// <summary>Takes a snapshot, after any that is under way.</summary>
+    public Task TakeSnapshotAsync(int host) => UntilAsync(async () =>
+    {
+        using var response = await _http.PostAsync(UrlOf(host, "snapshots"), null);
+        return response.IsSuccessStatusCode;
+    });
+
     /// <summary>Sends a request without a body, by default a PUT, and throws if it fails.</summary>
     public async Task RequireAsync(int host, string path, HttpMethod? method = null)
     {

@@ -27,7 +27,7 @@ internal sealed class StateTransfers(string directory, string executable, long b
         // A bulk load may leave a snapshot due, which would otherwise fall into one of the measurements.
         for (var host = 0; host < hosts.Group.Count; host++)
         {
-            await RunCommandAsync("replica", "snapshot", "--url", hosts.UrlOf(host, ""));
+            await hosts.TakeSnapshotAsync(host);
         }
 
         return
