@@ -54,6 +54,8 @@ public sealed class ProjectionTests
         AssertRefused<Widened>("'Weight' is a System.Int32, not a System.Int64");
         AssertRefused<NotNull>("'Note' may be null");
         AssertRefused<HalfSet>("its constructor does not take 'Note'");
+        AssertRefused<NeverSet>("its constructor does not take 'Note'");
+        AssertRefused<PrivatelySet>("its constructor does not take 'Note'");
         AssertRefused<object>("it does not have exactly one public constructor with parameters");
 
         static void AssertRefused<T>(string reason)
@@ -61,6 +63,20 @@ public sealed class ProjectionTests
                 $"rows of Parcel cannot be read as {typeof(T).Name}, because {reason}",
                 Assert.Throws<ArgumentException>(static () => new Table<int, Parcel>().As<T>()).Message);
     }
+
+    [Fact]
+    public void Record_that_would_hide_a_null_element_is_refused()
+    {
+        var table = new Table<int, Tagged>();
+
+        Assert.Contains("'Tags' may be null, or hold a null", Assert.Throws<ArgumentException>(table.As<AllTags>).Message);
+        Assert.Contains("'Marks' may be null, or hold a null", Assert.Throws<ArgumentException>(table.As<AllMarks>).Message);
+        Assert.Empty(table.As<Tagged>().Values);
+    }
+
+    [Fact]
+    public void Record_may_name_a_property_of_a_base_interface() =>
+        Assert.Empty(new Table<int, ILabeled>().As<Weighed>().Values);
 
     [Fact]
     public void Row_that_the_release_would_alter_is_refused_as_in_a_plain_scan()
@@ -149,6 +165,34 @@ public sealed class ProjectionTests
     internal sealed record Widened(long Weight);
 
     internal sealed record NotNull(string Note);
+
+    internal interface IWeighed
+    {
+        int Weight { get; }
+    }
+
+    internal interface ILabeled : IWeighed
+    {
+        string Text { get; }
+    }
+
+    internal sealed record Labeled(int Weight, string Text) : ILabeled;
+
+    internal sealed record Tagged(List<string?> Tags, string?[] Marks);
+
+    internal sealed record AllTags(List<string> Tags);
+
+    internal sealed record AllMarks(string[] Marks);
+
+    internal sealed record NeverSet(int Weight)
+    {
+        public string? Note { get; }
+    }
+
+    internal sealed record PrivatelySet(int Weight)
+    {
+        public string? Note { get; private set; }
+    }
 
     internal sealed record HalfSet(int Weight)
     {

@@ -58,12 +58,14 @@ internal sealed class Projection<TPart>
         // Such a member would keep its default, and look like a stored value.
         var passed = constructor.GetParameters().Select(static parameter => parameter.Name);
         var unset = MembersOf(type).FirstOrDefault(member =>
-            member is PropertyInfo { SetMethod.IsPublic: true } or FieldInfo { IsInitOnly: false }
-            && !passed.Contains(member.Name, StringComparer.OrdinalIgnoreCase));
+            HoldsValue(member) && !passed.Contains(member.Name, StringComparer.OrdinalIgnoreCase));
         return unset is null
             ? constructor
-            : throw Misfit(row, $"its constructor does not take '{unset.Name}'; add that parameter, or remove the setter");
+            : throw Misfit(row, $"its constructor does not take '{unset.Name}'; add that parameter, or compute it with =>");
     }
+
+    private static bool HoldsValue(MemberInfo member) => member is not PropertyInfo { SetMethod: null } property
+        || property.GetMethod!.IsDefined(typeof(CompilerGeneratedAttribute));
 
     private static MemberInfo FindSource(Type row, ParameterInfo parameter)
     {
@@ -83,12 +85,19 @@ internal sealed class Projection<TPart>
         }
 
         // The annotations of a type argument are unknown at run time.
-        var losesNull = !row.IsGenericType && stored.ReadState == NullabilityState.Nullable
-            && context.Create(parameter).WriteState == NullabilityState.NotNull;
-        return losesNull ? throw Misfit(row, $"'{source.Name}' may be null; declare it as nullable") : source;
+        return !row.IsGenericType && HidesNull(stored, context.Create(parameter))
+            ? throw Misfit(row, $"'{source.Name}' may be null, or hold a null; declare it as the row does")
+            : source;
     }
 
-    private static IEnumerable<MemberInfo> MembersOf(Type type) => type.GetProperties(Public)
+    private static bool HidesNull(NullabilityInfo stored, NullabilityInfo read) =>
+        (stored.ReadState == NullabilityState.Nullable && read.WriteState == NullabilityState.NotNull)
+        || (stored.ElementType is { } element && HidesNull(element, read.ElementType!))
+        || stored.GenericTypeArguments.Zip(read.GenericTypeArguments, HidesNull).Contains(true);
+
+    private static IEnumerable<MemberInfo> MembersOf(Type type) => (type.IsInterface ? type.GetInterfaces() : [])
+        .Prepend(type)
+        .SelectMany(static declaring => declaring.GetProperties(Public))
         .Where(static property => property.GetMethod is { IsPublic: true } && property.GetIndexParameters() is [])
         .Concat<MemberInfo>(type.GetFields(Public));
 
