@@ -206,6 +206,8 @@ public sealed class HttpLockTests : IAsyncLifetime
     [InlineData("POST", "/locks/l?ttl-ms=3s", "ttl-ms '3s' must be a non-negative integer")]
     [InlineData("POST", "/locks/l?ttl-ms=0", "timeToLive = 0: use 1 to 86400000 milliseconds")]
     [InlineData("POST", "/locks/l?ttl-ms=90000000", "timeToLive = 90000000: use 1 to 86400000 milliseconds")]
+    [InlineData("POST", "/locks/l?owner=", "the parameter 'owner' is empty")]
+    [InlineData("POST", "/locks/l?owner=%20", "the parameter 'owner' is empty")]
     [InlineData("PUT", "/locks/l", "the parameter 'owner' is missing")]
     [InlineData("PUT", "/locks/l?owner=a", "the parameter 'token' is missing")]
     [InlineData("DELETE", "/locks/l", "the parameter 'owner' is missing")]

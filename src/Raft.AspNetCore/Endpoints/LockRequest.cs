@@ -40,7 +40,7 @@ internal sealed record LockRequest(
         target.AllowOnly(parameters);
         return new LockRequest(
             ParseName(target),
-            Text(target, "owner") ?? newOwner(),
+            ParseOwner(target) ?? newOwner(),
             Number(target, "ttl-ms", DefaultTimeToLive),
             TimeSpan.FromMilliseconds(Number(target, "wait-ms", 0)),
             Number(target, "permits", 1),
@@ -60,6 +60,17 @@ internal sealed record LockRequest(
         claim.Owner.EndsWith("@" + name, StringComparison.Ordinal) ? claim.Owner[..^(name.Length + 1)] : claim.Owner;
 
     public string OwnerNameOf(LockClaim claim) => OwnerNameOf(claim, Name);
+
+    /// <summary>Two scripts whose variable is unset would otherwise be one owner, and take the lock from each other.</summary>
+    private static string? ParseOwner(RequestTarget target)
+    {
+        var owner = Text(target, "owner");
+        return owner is null || !string.IsNullOrWhiteSpace(owner)
+            ? owner
+            : throw new RequestRefusedException(
+                StatusCodes.Status400BadRequest,
+                "the parameter 'owner' is empty: give a name that no other caller uses, or leave the parameter out");
+    }
 
     /// <summary>
     /// Parses the value to publish. Its length is checked here, because the group would reject it only after granting the
