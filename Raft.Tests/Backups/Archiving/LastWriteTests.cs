@@ -190,6 +190,12 @@ public sealed class LastWriteTests
 
     private static async Task<int> FindLeaderAsync(ArchivingCluster cluster)
     {
+        // A majority may have elected its leader while another server still recovers.
+        foreach (var server in cluster.Servers)
+        {
+            await WaitAsync(async () => await server.GetServer(Diary).Ask(new GetStatus()) is RaftStatus);
+        }
+
         var statuses = await Task.WhenAll(cluster.Servers.Select(StatusOfAsync));
         return Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
     }

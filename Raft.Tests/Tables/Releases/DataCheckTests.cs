@@ -87,7 +87,7 @@ public sealed class DataCheckTests
     {
         var group = Start(servers: 3);
         var last = group.Leader;
-        Deploy(group, static () => new SplitRegistry(), FollowersOf(group));
+        Array.ForEach(FollowersOf(group), follower => Deploy(group, static () => new SplitRegistry(), follower));
 
         group.Do(static (Registry old) => old.Register(50, Registry.Unconvertible));
         group.Advance(seconds: 5);
