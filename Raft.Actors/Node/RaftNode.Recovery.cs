@@ -49,7 +49,9 @@ internal sealed partial class RaftNode
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         _safeguards.PublishIntegrity(_leader);
         BecomeFollower(default);
-        _mayCampaignAtStart = _state.Log.LastIndex > 0;
+
+        // A state machine that has thrown may throw again, so its node must not get ahead of the others.
+        _mayCampaignAtStart = _state.Log.LastIndex > 0 && _environment.PreviousFailure is null;
         if (_bootstrapper.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {
             if (_environment.ListensBeforeBootstrap && _state.Settings.InitialConfiguration.Voters.Length > 1)
