@@ -62,7 +62,7 @@ public abstract class RollingUpgradeTests : IDisposable
         await ReplaceAsync(n3, _new, load);
         await AssertLevelAsync(GroupLevel.First);
         await Poll.UntilPassedAsync(() => _new.RunAsync(n1, "upgrade", "finish"));
-        await Poll.UntilPassedAsync(() => AssertLevelAsync(GroupLevel.First + 1));
+        await Poll.UntilPassedAsync(() => AssertLevelAsync(GroupLevel.Newest));
 
         // The old release meets the new level first in the log, and then in a snapshot.
         await AssertOldReleaseServesNothingAsync(n3, load);
