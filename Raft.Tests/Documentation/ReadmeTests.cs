@@ -61,6 +61,10 @@ public sealed class ReadmeTests
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.First()) };
         using var added = await http.PostAsync(new Uri("add/7", UriKind.Relative), null);
         Assert.Equal("7", await added.Content.ReadAsStringAsync());
+        using var priced = await http.PutAsync(new Uri("prices/tea/3", UriKind.Relative), null);
+        Assert.Equal("3", await http.GetStringAsync(new Uri("prices/tea", UriKind.Relative)));
+        using var reported = await http.PostAsync(new Uri("report", UriKind.Relative), null);
+        Assert.Equal(System.Net.HttpStatusCode.OK, reported.StatusCode);
         var cluster = new Uri("raft/cluster", UriKind.Relative);
         Assert.Contains("verdict", await http.GetStringAsync(cluster), StringComparison.Ordinal);
         http.DefaultRequestHeaders.Host = "elsewhere.example";
