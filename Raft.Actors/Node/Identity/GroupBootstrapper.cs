@@ -27,6 +27,8 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
     private TimeSpan _listensUntil;
     private string? _refusal;
     private bool _mustWaitForPeer;
+
+    // A new group takes the lowest level that its voters support.
     private int _commonLevel = state.SupportedLevel;
     private bool _isComplete;
     private bool _shouldCampaign;

@@ -16,6 +16,9 @@ namespace Raft.Actors.Node.Leader;
 /// Performs single-server membership changes (dissertation, chapter 4). A configuration takes effect as soon as it is
 /// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
+/// <remarks>
+/// There is no joint consensus, which would need a second kind of quorum for commits, votes, leader leases and reads.
+/// </remarks>
 internal sealed class ConfigurationChanges(
     NodeState state, NodeOutput output, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, AdmissionController admission, CommandTypeValidator types,

@@ -8,6 +8,10 @@ namespace Raft.Actors.StateMachine.Loading;
 /// Tries a manual restore of an on-disk state in a second state machine, which has a temporary directory. The real one restores
 /// in place and applies no commands meanwhile, so it begins only once the upload is known to work and to fit.
 /// </summary>
+/// <remarks>
+/// Moving the trial's directory into place would save the second restore, but views and queries on other threads still use the
+/// running instance.
+/// </remarks>
 internal sealed class TrialRestore : IStateMachineRestore
 {
     private const long BytesPerMeasurement = 1024 * 1024;

@@ -120,6 +120,10 @@ internal sealed record StoredSegment(LogPosition First, LogPosition Last, long E
 /// The parts of the objects' names (docs/internals/archive.md). Names sort by an index, and say enough to plan a restore from a
 /// listing. Each object repeats its name inside, so a renamed or foreign one is refused when it is read.
 /// </summary>
+/// <remarks>
+/// Folders by index would not serve: a range that suits an idle group gives a busy one a folder per segment, and one that suits a
+/// busy group gives an idle one years of segments to list.
+/// </remarks>
 internal static class ArchiveNames
 {
     private const string HourFormat = "yyyyMMddHH";

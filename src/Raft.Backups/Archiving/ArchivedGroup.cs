@@ -74,5 +74,6 @@ internal sealed record ArchiveSettings(TimeSpan Interval, TimeSpan BaseInterval,
     public TimeSpan IdleInterval { get; init; } = TimeSpan.FromTicks(Math.Min(2 * TimeSpan.TicksPerMinute, BaseInterval.Ticks));
 
     /// <summary>How often a leader checks what it has archived since. A store charges for each request.</summary>
+    /// <remarks>An idle group should send fewer than 200,000 requests a month, however long its archive is.</remarks>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(40);
 }

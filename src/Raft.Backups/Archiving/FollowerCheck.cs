@@ -4,7 +4,11 @@ namespace Raft.Backups.Archiving;
 /// Checks that a follower could restore and continue its leader's archive. Only the leader uses the store all the time, so a
 /// follower's wrong URL, key or credentials would otherwise show in a failover, or in a disaster.
 /// </summary>
-/// <remarks>One task calls <see cref="StartIfDue"/>. Any thread may read <see cref="Problem"/>.</remarks>
+/// <remarks>
+/// One task calls <see cref="StartIfDue"/>. Any thread may read <see cref="Problem"/>.
+/// <para>It does not report that this follower runs another release than the base's writer, because that would block every
+/// rolling deploy.</para>
+/// </remarks>
 internal sealed class FollowerCheck(ArchivedGroup group)
 {
     private const string ProbeName = "probe";

@@ -55,6 +55,9 @@ internal static class TimelineChoice
     }
 
     /// <summary>Returns the timeline that a target means.</summary>
+    /// <remarks>
+    /// It never ranks open timelines by time or by recoveries, because a rehearsal on a copy would win by both.
+    /// </remarks>
     /// <param name="timelines">The timelines of all groups that have had this name.</param>
     /// <param name="name">The one that the operator has named, or else the running group's; null if there is neither.</param>
     /// <exception cref="BackupException">There is no such timeline, or a person must choose.</exception>

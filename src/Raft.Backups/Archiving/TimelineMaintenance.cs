@@ -26,6 +26,13 @@ internal sealed record TimelineCoverage(StoredBase? Base, long From)
 /// Checks the timeline that this leader writes, gives it a base whenever it needs one, and deletes what has expired. That may
 /// take minutes, so it runs beside the <see cref="LogArchiver"/>.
 /// </summary>
+/// <remarks>
+/// A base is due if the timeline has none from which the segments reach the last written entry, if <c>raft.backup.interval</c>
+/// has passed in log time, if the log since the last base is large, or if an operator or a failed replay has asked for one.
+/// <para>A base is also due if the leader runs another build of a low-level state machine than the last base's writer, because
+/// this build may be unable to replay the earlier commands. A typed state machine's log has only rows, so it needs no such
+/// base.</para>
+/// </remarks>
 /// <param name="group">The group.</param>
 /// <param name="folder">The timeline.</param>
 /// <param name="server">The log of this server.</param>

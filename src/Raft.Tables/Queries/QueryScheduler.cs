@@ -10,6 +10,13 @@ namespace Raft.Tables.Queries;
 /// Runs typed queries beside commands and beside one another (docs/internals/typed-layer.md, Queries). One worker, the
 /// foreground, runs them in batches. A query that takes long keeps that worker to itself, and another takes over the rest.
 /// </summary>
+/// <remarks>
+/// A query's cost is not known in advance. One that has read many rows counts as long (<see cref="QueryWorkers"/>). If too many
+/// long queries of its type are running, it is aborted, and runs again later. Once eight queries of a type have a thread of their
+/// own, all others of that type wait.
+/// <para>A query fails, and its view is closed, when its timeout has passed, its caller is gone, or a snapshot or a restore has
+/// replaced the state. If its handler has not returned a second later, the <c>handlers</c> health check names its type.</para>
+/// </remarks>
 internal sealed class QueryScheduler(
     ReplicaContext replica, StateCondition condition, AppliedState state, TypedState typed, HandlerFaults faults,
     QueryWorkers workers)

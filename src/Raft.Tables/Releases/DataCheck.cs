@@ -10,6 +10,7 @@ namespace Raft.Tables.Releases;
 /// stored ones. It scans the state once. After that, a key that is written and needs another check is <i>marked</i>, which queues
 /// it for that check. Nothing here is replicated.
 /// </summary>
+/// <remarks>A handler that reads a row which is unchecked, or has a finding, verifies it as it is read.</remarks>
 internal sealed class DataCheck : ILocalIndexes
 {
     private static readonly byte[][] EffectRanges = [[(byte)RowKind.Timer], [(byte)RowKind.Outbox]];

@@ -4,6 +4,10 @@ namespace Raft.Tables.Tables;
 /// Finds the rows that may have moved in an index since the handler last read it. The handler may change any object that it has
 /// ever got, and nothing reports that, so such objects are compared with <see cref="ObjectSnapshots"/>.
 /// </summary>
+/// <remarks>
+/// That costs a few nanoseconds per held object and lookup. The cost disappears if the index's function reads only fields that
+/// cannot change (<see cref="IndexInputs"/>).
+/// </remarks>
 /// <param name="index">The index.</param>
 /// <param name="loaded">The rows that the handler has got so far.</param>
 /// <param name="isImmutable">Whether the rows' type rules out changes in place.</param>

@@ -8,6 +8,10 @@ using Raft.Tables.Rows;
 namespace Raft.Tables.Tables;
 
 /// <summary>Reads a table's rows as a smaller record, whose constructor names some of their properties. Thread-safe.</summary>
+/// <remarks>
+/// Reading only those properties from a row's JSON is right only if the row's object would have the stored values, which the
+/// write or the data check has verified. Any other row is decoded whole, and the record is created from its object.
+/// </remarks>
 internal sealed class Projection<TPart>
 {
     private const BindingFlags Public = BindingFlags.Instance | BindingFlags.Public;

@@ -6,6 +6,7 @@ namespace Raft.Fuzz.Running;
 /// Keeps the inputs of a target that have reached new code, so that later inputs start from them. Without
 /// <see cref="Coverage"/>, it stays empty.
 /// </summary>
+/// <remarks>Random changes rarely get past the second check of a decoder.</remarks>
 internal sealed class Corpus
 {
     // Mutations can lengthen an input, and each generation would be slower than the last.

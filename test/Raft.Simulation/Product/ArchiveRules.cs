@@ -8,6 +8,9 @@ namespace Raft.Simulation.Product;
 /// The rules for what an archiver may store and delete, and for what a time means. Unlike the library, they know the true time of
 /// every entry, and which cluster has written every object.
 /// </summary>
+/// <remarks>
+/// Only committed entries may be stored. Nothing within the retention may be deleted, and nothing of another cluster.
+/// </remarks>
 /// <param name="service">The service.</param>
 /// <param name="settings">The settings of its archivers.</param>
 internal sealed class ArchiveRules(Service service, ArchiveSettings settings)

@@ -8,6 +8,10 @@ namespace Raft.Simulation.Product;
 /// A majority of the voters must report the exporter's hash. A nonvoter does not count, nor does a voter that has lost its
 /// journal or knows of a dispute. A replica whose state is an unchecked copy counts only if all voters agree.
 /// </summary>
+/// <remarks>
+/// Some seeds end with a backup in which the hash of a copy or a nonvoter would decide. No seed provokes that for a voter that
+/// has lost its journal.
+/// </remarks>
 internal sealed class BackupRules(Service service)
 {
     // A blocked state machine reports no hash. The client waits ten seconds for it, and then asks the next replica to export.

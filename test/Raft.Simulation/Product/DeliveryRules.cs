@@ -27,6 +27,10 @@ internal sealed record Attempt(
 }
 
 /// <summary>Judges the calls of a <see cref="TypedService"/>'s outbox handlers.</summary>
+/// <remarks>
+/// Handlers throw, hang or end late. Every message must still be delivered in its key's order, and always with the same ID.
+/// Nothing may run that is parked, paused, restored into a new cluster, or recovered by force.
+/// </remarks>
 internal sealed class DeliveryRules(TypedService service)
 {
     // Twice the leader lease, because clocks drift.

@@ -3,6 +3,7 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>Sends bursts of slow queries to a <see cref="Ledger"/>, and checks that only their callers pay for them.</summary>
+/// <remarks>They must stall no write, run only once, and not outlive their callers.</remarks>
 internal sealed class QueryBursts(LedgerService service)
 {
     private const char Separator = '#';

@@ -9,6 +9,7 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>A typed state machine with tables, timers, a watch and an outbox, in several releases.</summary>
+/// <remarks>Its command handlers are random. Some throw, but none hangs.</remarks>
 internal sealed class TypedService(SimulatedCluster cluster, string name) : Service(cluster, name)
 {
     public const string FolderTable = nameof(Drawer<>.Folders);

@@ -4,6 +4,10 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>Keeps asking random servers for their verdict, and compares what it claims and advises with the truth.</summary>
+/// <remarks>
+/// A verdict must not claim that more servers may fail than really may, and must report replicas that differ without a majority.
+/// It may advise a recovery only after a loss, and only from the newest log. It must not release a server that a quorum needs.
+/// </remarks>
 internal sealed class VerdictRules(Service service)
 {
     // The longest time for which a leader's view of a follower may be outdated, plus that of a survey.

@@ -6,11 +6,16 @@ namespace Raft.Simulation.Scripting;
 /// The scenario commands that send client requests. A request can be named, so that a later line can check its response:
 /// <c>propose 1 x=5 as a</c>.
 /// </summary>
+/// <remarks>The first <c>SERVER</c> of a command is the one that receives the request.</remarks>
 internal static class ClientCommands
 {
     public static ScenarioCommand[] All { get; } =
     [
+        // Writes one of the registers a to y. Use each value once per file. "in s 2 from 1 after 1" sends command 2 of the
+        // session s, with 1 as the lowest pending sequence number, and 1 as its predecessor.
         new("propose SERVER REGISTER=VALUE [in SESSION NUMBER [from NUMBER]] [as NAME]", Propose),
+
+        // Sends a command that makes every state machine throw.
         new("poison SERVER [in SESSION NUMBER] [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
@@ -18,12 +23,16 @@ internal static class ClientCommands
             var command = new RegisterCommand(world.Client.History.NextId(), OperationKind.Poison, 0, 0, 0);
             world.Client.Ask(server, TakeName(tokens), new Apply(command.ToBytes()) { Session = session });
         }),
+
+        // Asks the leader to skip an entry.
         new("skip INDEX TERM [as NAME]", static (world, tokens) =>
         {
             var skip = new SkipEntry(tokens.TakeNumber("an index"), tokens.TakeNumber("a term"));
             var leader = world.Group.Leader ?? throw tokens.Line.Error("there is no leader to send the request to");
             world.Client.Ask(leader, TakeName(tokens), skip);
         }),
+
+        // Sends an earlier request again, to any server.
         new("again NAME at SERVER [as NAME]", static (world, tokens) =>
         {
             var first = Named(world, tokens);
@@ -31,11 +40,15 @@ internal static class ClientCommands
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             world.Client.Ask(server, TakeName(tokens), first.Request);
         }),
+
+        // Registers a session. Its commands refer to it by the name of this request.
         new("session SERVER [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             world.Client.Ask(server, TakeName(tokens), new RegisterSession());
         }),
+
+        // Requests the first server's bootstrap vote for the second.
         new("bootstrap-vote SERVER to SERVER [times NUMBER] [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
@@ -45,11 +58,15 @@ internal static class ClientCommands
             world.Client.Ask(
                 server, TakeName(tokens), new DiscoveryVoteRequest(coordinator.Id, world.Group.Configuration), times: times);
         }),
+
+        // Bootstraps the group.
         new("bootstrap SERVER [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             world.Client.Ask(server, TakeName(tokens), new Bootstrap(world.Group.Configuration));
         }),
+
+        // These four read a register, each at its consistency level. The first is linearizable.
         new("read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Linearizable)),
         new("follower-read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Follower)),
         new("lease-read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Lease)),
@@ -59,27 +76,37 @@ internal static class ClientCommands
             var query = (ReadOnlyMemory<byte>)BitConverter.GetBytes(KeyOf(tokens.Take("a register"), tokens.Line));
             world.Client.Ask(server, TakeName(tokens), new Read(query, ReadConsistency.Stale));
         }),
+
+        // Asks a server to verify its leadership.
         new("verify SERVER [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             world.Client.Ask(server, TakeName(tokens), new VerifyLeader());
         }),
+
+        // Asks a server to shut down gracefully.
         new("shutdown SERVER [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             world.Client.Ask(server, TakeName(tokens), new Shutdown());
         }),
+
+        // Asks a server to take a snapshot.
         new("snapshot SERVER [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             world.Client.Ask(server, TakeName(tokens), new TakeSnapshot());
         }),
+
+        // Asks a server to transfer its leadership.
         new("transfer SERVER [to SERVER] [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             var to = tokens.TakeIf("to") ? world.Server(tokens.TakeServer(), tokens.Line).Id : default;
             world.Client.Ask(server, TakeName(tokens), new TransferLeadership(to));
         }),
+
+        // Asks the first server for a membership change: change 1 remove 3.
         new("change SERVER add SERVER | add-nonvoter SERVER | demote SERVER | remove SERVER [force] [as NAME]", Change),
     ];
 

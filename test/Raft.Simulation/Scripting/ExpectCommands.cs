@@ -17,30 +17,55 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
 
     public static IReadOnlyList<ScenarioFact> All { get; } =
     [
+        // The server leads, or no server does.
         new("leader SERVER [term TERM] | leader none", LeaderFact),
+
+        // The server's role: role 3 PreCandidate.
         new("role SERVER ROLE", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             var role = tokens.Take("a role");
             return () => Compare(role, RoleOf(server));
         }),
+
+        // The current term. In this fact and the next six, ">=" may replace "=".
         new(
             "term SERVER = TERM",
             NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Term ?? server.Disk.Durable.Term)),
+
+        // The commit index.
         new("committed SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.CommitIndex)),
+
+        // The last applied index.
         new("applied SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.LastApplied)),
+
+        // The entry at which the state machine has stopped, or 0.
         new("stopped SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.StoppedAt)),
+
+        // The last compacted index.
         new("compacted SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Log.BaseIndex)),
+
+        // The command version of the current configuration.
         new(
             "version SERVER = VERSION",
             NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Configuration.StateMachineVersion)),
+
+        // The number of stored snapshots, including partial ones.
         new("snapshots SERVER = COUNT", NumberFact(static (_, server) => server.Disk.Snapshots.Count)),
+
+        // The voters of the current configuration.
         new("voters SERVER = SERVER SERVER ...", VotersFact),
+
+        // The terms of the entries in memory.
         new("log SERVER = TERM TERM ...", TermsFact(static server => CheckedGroup.Observe(server) is { Log: var log }
             ? Enumerable.Range(1, (int)log.LastIndex).Select(index => log.TermAt(index)!.Value)
             : null)),
+
+        // The terms of the entries on disk.
         new("disk SERVER = TERM TERM ...", TermsFact(static server =>
             Enumerable.Range(1, (int)server.Disk.Durable.LastIndex).Select(index => server.Disk.Durable.TermAt(index)!.Value))),
+
+        // The vote on disk.
         new("vote SERVER = SERVER | none", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
@@ -48,6 +73,8 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
             var candidate = tokens.TakeIf("none") ? default : world.Server(tokens.TakeServer(), tokens.Line).Id;
             return () => Compare(NameOf(candidate), NameOf(server.Disk.Durable.VoteIn(server.Disk.Durable.Term)));
         }),
+
+        // All logs end with the same index and term.
         new("logs equal", static (world, tokens) =>
         {
             tokens.Expect("equal");
@@ -55,7 +82,11 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
                 static server => CheckedGroup.Observe(server)?.Log is { } log ? (log.LastIndex, log.LastTerm) : (-1, -1))
                 .Distinct().Count() == 1 ? null : "the logs differ";
         }),
+
+        // The values of some registers: state 3 x=5 y=0.
         new("state SERVER REGISTER=VALUE ...", StateFact),
+
+        // The response to the named request, or to the last one. MESSAGE is a type, such as NotLeader.
         new("response [NAME] = none | VALUE | MESSAGE | done | not-done | unknown", ResponseFact),
     ];
 
@@ -179,6 +210,7 @@ internal static class ExpectCommands
 
     public static ScenarioCommand[] All { get; } =
     [
+        // Checks a fact immediately.
         new("expect FACT", static (world, tokens) =>
         {
             if (ParseCheck(world, tokens)() is { } other)
@@ -186,6 +218,8 @@ internal static class ExpectCommands
                 throw tokens.Line.Error($"{other}; {StateText.Of(world)}");
             }
         }),
+
+        // Advances time until a fact holds, for at most a minute.
         new("await FACT", static (world, tokens) =>
         {
             var check = ParseCheck(world, tokens);

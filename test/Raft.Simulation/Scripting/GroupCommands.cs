@@ -9,32 +9,49 @@ internal static class GroupCommands
 
     public static ScenarioCommand[] All { get; } =
     [
+        // Sets the group's size, which is 3 by default. The last servers are the nonvoters.
         new("servers N [nonvoters N]", static (world, tokens) =>
         {
             var servers = (int)tokens.TakeNumber("the number of servers");
             world.Size = (servers, tokens.TakeIf("nonvoters") ? (int)tokens.TakeNumber("the number of nonvoters") : 0);
         }) { IsSetup = true },
+
+        // Overrides a setting below "raft" on all servers: set pre-vote off.
         new("set SETTING VALUE", static (world, tokens) =>
             world.Set(tokens.Take("a setting"), string.Join(' ', tokens.TakeRemaining())))
         {
             IsSetup = true,
         },
+
+        // Sets the terms of a server's entries: log 2 = 1 1 4 4. The first entry is the configuration.
         new("log SERVER = TERM TERM ...", static (world, tokens) =>
         {
             var server = tokens.TakeServer();
             tokens.Expect("=");
             world.SetInitialLog(server, tokens.TakeNumbers("a term"));
         }) { IsSetup = true },
+
+        // Sets a server's current term.
         new("term SERVER = TERM", static (world, tokens) =>
         {
             var server = tokens.TakeServer();
             tokens.Expect("=");
             world.SetInitialTerm(server, tokens.TakeNumber("a term"));
         }) { IsSetup = true },
+
+        // Starts the servers empty, so that the scenario must bootstrap the group.
         new("unbootstrapped", static (world, _) => world.StartsEmpty = true) { IsSetup = true },
+
+        // Keeps the state on disk. A crash reverts it to its last sync.
         new("durable", static (world, _) => world.IsDurable = true) { IsSetup = true },
+
+        // Reports a write that takes over 10 s as failed, and commits it later, as a SQL journal may.
         new("late-writes", static (world, _) => world.WritesMayComeLate = true) { IsSetup = true },
+
+        // Lets time pass: advance 5s.
         new("advance TIME", static (world, tokens) => world.Advance(tokens.TakeTime())),
+
+        // Advances time until the server leads. Other candidates are suppressed meanwhile.
         new("elect SERVER", Elect),
     ];
 

@@ -5,9 +5,16 @@ internal static class NetworkCommands
 {
     public static ScenarioCommand[] All { get; } =
     [
+        // Replaces all network faults with a partition: partition 1 2 | 3 4. A server that is not named is isolated.
         new("partition SERVER ... | SERVER ... [| ...]", Partition),
+
+        // Removes all network faults.
         new("heal", static (world, _) => world.Group.Network.HealAll()),
+
+        // Drops messages in one direction: drop 1->3 AppendEntries from 5. A * in a link matches any server.
         new("drop FROM->TO [MESSAGE [from INDEX]]", Drop),
+
+        // Delays the messages in one direction: delay 1->3 400ms.
         new("delay FROM->TO TIME", static (world, tokens) =>
         {
             var links = TakeLinks(world, tokens);
@@ -17,6 +24,8 @@ internal static class NetworkCommands
                 world.Group.Network.Delay(from, to, time);
             }
         }),
+
+        // Gives the second server a hint, true or false, that the first server's process is gone.
         new("suspect SERVER at SERVER", static (world, tokens) =>
         {
             var suspect = world.Server(tokens.TakeServer(), tokens.Line);

@@ -10,39 +10,62 @@ internal static class ServerCommands
 
     public static ScenarioCommand[] All { get; } =
     [
+        // Kills the process now, or around its next write.
         new("crash SERVER [before-write | after-write]", Crash),
+
+        // Starts or restarts the process. With "elsewhere", it gets a new address.
         new("restart SERVER [elsewhere]", Restart),
+
+        // Sets the command version that the server supports from its next start.
         new("software SERVER VERSION", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             server.SupportedVersion = (int)tokens.TakeNumber("the supported state machine version");
         }),
+
+        // Suspends the process.
         new("pause SERVER TIME", static (world, tokens) =>
         {
             var incarnation = TakeRunningServer(world, tokens).Incarnation!;
             incarnation.PausedUntil = world.World.Now + tokens.TakeTime().Ticks;
         }),
+
+        // Steps the wall clock: step-clock 3 +1h.
         new("step-clock SERVER STEP", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             server.StepClock(tokens.TakeStep());
         }),
+
+        // Makes the disk hang, or only one of its two stores.
         new("stall-disk SERVER [journal | snapshots] TIME", StallDisk),
+
+        // Adds this time to each journal write.
         new("slow-disk SERVER TIME", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             server.Disk.SyncTime = tokens.TakeTime();
         }),
+
+        // Fails all I/O, for the given time or until repair-disk.
         new("fail-disk SERVER [TIME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             server.Disk.FailingUntil = world.World.Now + (tokens.IsAtEnd ? Forever : tokens.TakeTime()).Ticks;
         }),
+
+        // Leaves the disk with only half of its reserve of free space.
         new("fill-disk SERVER", static (world, tokens) =>
             world.Group.LowDisksUntil[world.Server(tokens.TakeServer(), tokens.Line).Id] = world.World.Now + Forever.Ticks),
+
+        // Undoes fill-disk.
         new("free-disk SERVER", static (world, tokens) =>
             world.Group.LowDisksUntil.Remove(world.Server(tokens.TakeServer(), tokens.Line).Id)),
+
+        // Deletes the state on disk.
         new("lose-state SERVER", static (world, tokens) => world.Server(tokens.TakeServer(), tokens.Line).Disk.State.Delete()),
+
+        // Deletes one snapshot chunk. They are numbered from 1.
         new("lose-chunk SERVER NUMBER", static (world, tokens) =>
         {
             var snapshots = world.Server(tokens.TakeServer(), tokens.Line).Disk.Snapshots;
@@ -54,11 +77,17 @@ internal static class ServerCommands
 
             snapshots.Damage((number - 0.5) / snapshots.Chunks, isLost: true);
         }),
+
+        // Makes the state machine apply poison commands instead of throwing.
         new("repair-machine SERVER", static (world, tokens) =>
             world.Server(tokens.TakeServer(), tokens.Line).AppliesPoisonCommands = true),
+
+        // Kills the process. It restarts with an empty disk.
         new(
             "lose-disk SERVER",
             static (world, tokens) => world.Group.LoseDisk(world.Server(tokens.TakeServer(), tokens.Line), Forever)),
+
+        // Kills the process. It restarts with its previous disk.
         new("return-disk SERVER", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
@@ -69,10 +98,16 @@ internal static class ServerCommands
 
             world.Group.ReturnDisk(server, Forever);
         }),
+
+        // Kills the process. It restarts with another group's disk.
         new("foreign-disk SERVER", static (world, tokens) =>
             world.Group.MountForeignDisk(world.Server(tokens.TakeServer(), tokens.Line), Forever)),
+
+        // Empties the snapshot store, which silently discards writes until a restart.
         new("unlink-snapshots SERVER", static (world, tokens) =>
             world.Server(tokens.TakeServer(), tokens.Line).Disk.Snapshots.Unlink()),
+
+        // Ends stall-disk, fail-disk and unlink-snapshots.
         new("repair-disk SERVER", static (world, tokens) => RepairDisk(world.Server(tokens.TakeServer(), tokens.Line))),
     ];
 

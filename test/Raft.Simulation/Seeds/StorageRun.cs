@@ -5,6 +5,13 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Seeds;
 
 /// <summary>Runs one server's real storage code under random requests, crashes, I/O errors and bit rot.</summary>
+/// <remarks>
+/// A simple model stands in for the node. Everything that was acknowledged or recovered must be read back exactly, or be reported
+/// as damage, and nothing else may be reported. Of a batch that was not acknowledged, the first few events may appear, but never
+/// a part of an event. A request may fail only if a fault strikes it.
+/// <para>Erased segments must never return, not even as spare or reused files. An interrupted repair must not leave a shorter
+/// journal, and a completed one must keep the old files.</para>
+/// </remarks>
 internal sealed class StorageRun
 {
     private const int Steps = 200;

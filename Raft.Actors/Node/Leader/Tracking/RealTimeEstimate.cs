@@ -1,6 +1,10 @@
 namespace Raft.Actors.Node.Leader.Tracking;
 
 /// <summary>Decides a leader's <see cref="LogEntry.ClockOffset"/> from the bounds that the voters' clocks give it.</summary>
+/// <remarks>
+/// Every entry carries its offset, which needs no state. A marker in the log at each change would have to be carried through
+/// snapshots.
+/// </remarks>
 internal static class RealTimeEstimate
 {
     // A change makes the real time of the entries jump, so the noise of a measurement must not cause one.

@@ -11,6 +11,7 @@ namespace Raft.Persistence.Store.Sqlite.Checksums;
 /// A shim over SQLite's default VFS. It writes a <see cref="PageTrailer"/> into each page of a database and its WAL, verifies
 /// it on each read, and maintains the <see cref="CheckpointMark"/>.
 /// </summary>
+/// <remarks>Checksums on rows would not be enough: if a damaged index hides a row, that row is never read.</remarks>
 internal static unsafe class ChecksumVfs
 {
     public const string Name = "raft-checksums";
