@@ -60,8 +60,10 @@ public sealed record BackupGroup(string Name, BackupPart Part)
     internal bool IsForWaitingGroup { get; init; }
 }
 
-/// <summary>A backup of the state that a restore has replaced. Restore it to undo that restore.</summary>
-/// <param name="Path">The file's full path, on the machine whose process ran the restore.</param>
+/// <summary>
+/// A backup of the state that a restore has replaced, encrypted if the process has a key. Restore it to undo that restore.
+/// </summary>
+/// <param name="Path">The file's full path, in the <c>raft.storage.directory</c> of the process that ran the restore.</param>
 /// <param name="Server">The ID of that process's server; null if the process is only a client.</param>
 public sealed record ReplacedState(string Path, string? Server = null)
 {
@@ -99,7 +101,10 @@ public sealed record BackupPart(int Number, long Index, int Version, long Bytes,
     /// </summary>
     public long? LastOffset { get; init; }
 
-    /// <summary>The level that a group needs to restore the part.</summary>
+    /// <summary>
+    /// The level that a group needs to restore the part. 0.3.0 does not check it, and need not: levels 1 to 3 store the same
+    /// state.
+    /// </summary>
     internal int Level
     {
         get => StoredLevel ?? GroupLevel.First;
