@@ -29,7 +29,7 @@ backup:
   claim: ""
   # The name of a secret whose keys become environment variables: Raft__Backup__EncryptionKey, and credentials such as
   # AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AZURE_STORAGE_CONNECTION_STRING.
-  # A bucket needs that key, or the value none.
+  # A bucket needs that key, or the value none. Your own application also needs the package Raft.S3 or Raft.Azure.
   secret: ""
   # The time between two bases, which are complete copies of a group, and how many such intervals can be restored.
   interval: 6h
