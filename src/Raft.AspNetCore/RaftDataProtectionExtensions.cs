@@ -27,7 +27,8 @@ public static class RaftDataProtectionExtensions
     /// </exception>
     /// <remarks>
     /// Each process picks up a new or revoked key as soon as it receives the change. The keys are stored unencrypted unless
-    /// you also call a <c>ProtectKeysWith…</c> method.
+    /// you also call a <c>ProtectKeysWith…</c> method. They are cached, so a running process serves requests while the group is
+    /// down, but one that starts then cannot protect or unprotect data until the group responds.
     /// </remarks>
     /// <example>
     /// <code>

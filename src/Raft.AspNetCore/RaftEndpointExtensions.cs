@@ -42,6 +42,9 @@ public static class RaftEndpointExtensions
     /// and <c>health/ready</c> are accessible, except to callers on loopback in the Development environment. Cross-origin browser
     /// requests cannot change anything, so cookie authentication is safe. A request that was forwarded, or whose <c>Host</c> is
     /// neither loopback nor the address at which it arrived, satisfies a policy only with a credential.</para>
+    /// <para>The application's fallback policy and <c>AllowAnonymous</c> have no effect on these endpoints, whereas
+    /// <c>RequireAuthorization</c> on the result also applies to the probes. Only the dashboard redirects to a login page; other
+    /// paths return 401 or 403. Logging, HTTPS, allowed hosts and connection limits are left to the application.</para>
     /// </remarks>
     /// <example>
     /// <code>
@@ -98,7 +101,8 @@ public static class RaftEndpointExtensions
     /// <summary>
     /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>. After 503 the failed
     /// call was not applied, and after 504 it may have been. The endpoint's earlier commands stay applied, so a retry of the
-    /// whole request repeats them (docs/guide/aspnet-core.md, Problem details).
+    /// whole request repeats them (docs/guide/aspnet-core.md, Problem details). The response has the additional fields
+    /// <c>failure</c> and <c>outcome</c>.
     /// </summary>
     /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
     /// <param name="rejections">

@@ -31,7 +31,7 @@ public static class RaftResourceExtensions
     /// </param>
     /// <returns>
     /// The server resources, for further configuration. Never make one wait for another: none becomes healthy until all are
-    /// running.
+    /// running. Another project may wait for them, with <c>WithReference(server).WaitFor(server)</c> for each.
     /// </returns>
     /// <exception cref="ArgumentException">A number is out of range, or another resource uses one of the ports.</exception>
     /// <exception cref="NotSupportedException">The app host is in publish mode.</exception>

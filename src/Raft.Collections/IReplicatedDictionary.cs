@@ -7,7 +7,7 @@ namespace Raft.Collections;
 /// majority of the servers, and was applied exactly once.
 /// </summary>
 /// <typeparam name="TKey">
-/// The type of the keys: <see cref="string"/>, <see cref="int"/>, <see cref="long"/> or <see cref="Guid"/>.
+/// The type of the keys: <see cref="string"/> (case-sensitive), <see cref="int"/>, <see cref="long"/> or <see cref="Guid"/>.
 /// </typeparam>
 /// <typeparam name="TValue">
 /// The type of the values: <c>string</c>, <c>byte[]</c>, or a type that round-trips through JSON. Every read returns a copy.
@@ -21,7 +21,12 @@ namespace Raft.Collections;
 /// nothing, and throws a <see cref="RaftRequestException"/> with the failure <see cref="QuotaExceeded"/>.</para>
 /// <para>A write with a time to live makes the key expire, and a write without one makes it permanent. Only
 /// <c>AddOrUpdateAsync</c> and <c>IncrementAsync</c> keep a key's time. No wall clock affects it, and an outage of the group
-/// stops it, so a key may expire late, but never early (docs/guide/collections.md, Keys that expire).</para>
+/// stops it, so a key may expire late, but never early (docs/guide/collections.md, Keys that expire). If the servers are
+/// only frozen, and the same leader goes on, all time counts.</para>
+/// <para>An expired key is absent for every read, condition and renewal, and does not count toward the quota. Once a linearizable
+/// read has found it gone, no later one finds it again, except after a restore or a forced recovery.</para>
+/// <para>A release may add a property to <typeparamref name="TValue"/>. The previous release still reads a value that has data in
+/// that property, but fails to write it back, because it would lose that data.</para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -273,7 +278,8 @@ public sealed record DictionaryChange<TKey, TValue>(TKey Key, TValue? Value, lon
 
     /// <summary>
     /// Whether the key was removed because its time to live had passed. A watch that has fallen behind, and reports only the
-    /// differences, does not know why a key is gone, and leaves this <see langword="false"/>.
+    /// differences, does not know why a key is gone, and leaves this <see langword="false"/>. If very many keys expire together,
+    /// the report can be seconds late, and so concern a key that <c>GetAllAsync</c> has already left out.
     /// </summary>
     public bool IsExpired { get; init; }
 

@@ -160,7 +160,8 @@ public sealed class RaftBuilder
 
     /// <summary>
     /// Publishes a string about this server to all of its groups (<c>raft.metadata</c>), where it appears in
-    /// <see cref="Server.Metadata"/>. The section <c>Raft:Metadata</c> of the host's configuration takes precedence.
+    /// <see cref="Server.Metadata"/>. The section <c>Raft:Metadata</c> of the host's configuration takes precedence. The string
+    /// stays readable while the server is down, but is missing for a moment after the group was created or the server has joined.
     /// </summary>
     /// <param name="key">1 to 64 characters from <c>A-Z a-z 0-9 _ -</c>, such as <c>http</c>. Case is ignored.</param>
     /// <param name="value">The value. All keys and values together may have 512 bytes, or the startup fails.</param>
@@ -210,6 +211,11 @@ public sealed class RaftBuilder
     /// <param name="name">
     /// The actor system name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.
     /// </param>
+    /// <remarks>
+    /// Raft opens connections of its own, and leaves the application's retry gate, failure detectors, dispatchers and serializers
+    /// as they are. A transport adapter must see every message, so with one Raft uses the application's connections, and waits
+    /// for <c>akka.remote.retry-gate-closed-for</c> (5 s by default) after it has lost one.
+    /// </remarks>
     public RaftBuilder UseApplicationActorSystem(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);

@@ -41,7 +41,7 @@ public static class RaftDictionaryExtensions
     /// <summary>
     /// Adds a replicated dictionary of strings as a source of the host's configuration, with keys such as
     /// <c>Shop:Discount</c>. <c>IOptionsMonitor</c> reports each change in every process. To write a setting, inject
-    /// <c>IReplicatedDictionary&lt;string, string&gt;</c> with the name as the service key (docs/guide/collections.md).
+    /// <c>IReplicatedDictionary&lt;string, string&gt;</c> with the name as the service key (docs/guide/aspnet-core.md).
     /// </summary>
     /// <param name="raft">The builder.</param>
     /// <param name="configuration">The host's configuration. Sources that you add later take precedence.</param>
@@ -53,6 +53,13 @@ public static class RaftDictionaryExtensions
     /// <param name="group">The group that stores the dictionary.</param>
     /// <exception cref="ArgumentException">A name is invalid or already in use.</exception>
     /// <exception cref="InvalidOperationException">The builder was not created by <c>AddRaft</c>.</exception>
+    /// <remarks>
+    /// If a key is removed, the other sources apply again. During an outage, each process keeps its last settings.
+    /// <c>IOptions&lt;T&gt;.Value</c> has the shared settings once the dictionary has been read, but does not follow later
+    /// changes. With <c>Raft:ReadyBeforeBootstrap</c>, the start does not wait for a group that does not serve yet.
+    /// <para>A key that differs from another only in case is refused, because .NET's configuration cannot tell them apart. If two
+    /// are written at the same moment, the first in ordinal order wins, and an error is logged.</para>
+    /// </remarks>
     public static RaftBuilder AddSharedSettings(
         this RaftBuilder raft,
         IConfigurationBuilder configuration,

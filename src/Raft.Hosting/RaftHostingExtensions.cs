@@ -16,7 +16,11 @@ public static class RaftHostingExtensions
     /// <remarks>
     /// The servers start before the hosted services, and stop after them and after the application's actor system. An invalid
     /// setting fails the host's startup with a <see cref="RaftConfigurationException"/>. In the Development environment, a
-    /// single local server runs if no server is configured.
+    /// single local server runs if no server is configured, and keeps its data between runs.
+    /// <para>In the section <c>Raft</c>, white space around a value is ignored, and so is the case of a choice. A
+    /// <c>host:port</c> gets the scheme of the process's transport, such as <c>akka.ssl.tcp</c> with TLS.</para>
+    /// <para>Under build-time OpenAPI generation, <c>dotnet ef</c>, the Swashbuckle CLI and NSwag, the settings are ignored, no
+    /// port or file is opened, and every request times out.</para>
     /// </remarks>
     /// <example>
     /// <code>

@@ -99,7 +99,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Whether this process runs only for a restore (<c>Raft:Rescue</c>). The host then starts none of the application's
-    /// services. Code in <c>Main</c> that uses a group before the host runs must check this property, and skip that step.
+    /// services. Code in <c>Main</c> that uses a group before the host runs must check this property, and skip that step. The
+    /// actor system of <c>AddAkka</c> is created only with <c>UseApplicationActorSystem</c>, and its startup actions never run.
     /// </summary>
     public bool IsRescue => Settings.IsRescue;
 

@@ -19,7 +19,7 @@ public static class PersistenceExtensions
     /// <param name="group">The group's name.</param>
     /// <param name="isDefaultPlugin">
     /// Whether to make these the default plugins. If false, only actors that name <see cref="RaftPersistence.JournalPlugin"/>
-    /// use them.
+    /// and <see cref="RaftPersistence.SnapshotPlugin"/> use them.
     /// </param>
     /// <returns>The same builder, for chaining.</returns>
     /// <exception cref="ArgumentException">The name is malformed or already in use.</exception>
@@ -29,7 +29,12 @@ public static class PersistenceExtensions
     /// and the tags of Akka.Persistence's own checks: <c>akka</c>, <c>persistence</c>, <c>journal</c> and
     /// <c>snapshot-store</c>.
     /// <para>Sharding, reliable delivery and recovery timeouts that are at Akka's defaults are raised to 10 seconds above
-    /// <c>write-timeout</c> and <c>read-timeout</c>.</para>
+    /// <c>write-timeout</c> and <c>read-timeout</c>. Reliable delivery's durable queue needs Akka.Cluster, which supplies its
+    /// serializer; otherwise the journal rejects its writes, which would lose their messages
+    /// (test/Workarounds/akka-durable-queue-without-cluster.sh).</para>
+    /// <para>Each event and snapshot is deserialized once when it is written, and rejected unless it equals the original. Akka's
+    /// default serializer omits false, 0 and null, and drops private fields, the comparers of collections and the seconds of a
+    /// <c>TimeOnly</c>. If your serializer reads a type back as a newer one, persist the newer type.</para>
     /// </remarks>
     /// <example>
     /// <code>

@@ -12,7 +12,8 @@ namespace Raft.Locks;
 /// <remarks>
 /// Specify this type as <c>lease-class</c>; docs/guide/akka-leases.md describes the settings. Instances are thread-safe, and
 /// calls take effect in the order in which they are made, even if they are not awaited. A singleton or an entity gets its
-/// lease's token from <see cref="FencingExtensions.GetFencingToken"/>.
+/// lease's token from <see cref="FencingExtensions.GetFencingToken"/>. If you acquire a lease yourself, cast it to this type, and
+/// read <see cref="Token"/>.
 /// </remarks>
 [SuppressMessage(
     "Design", "CA1001",

@@ -9,12 +9,16 @@ public sealed record ReplicatedRateLimiterOptions
     /// <summary>The length of a window, which begins with its first permit: from 1 ms to 3,650 days.</summary>
     public required TimeSpan Window { get; init; }
 
-    /// <summary>How long a request waits for the group before that counts as an outage. 1 second by default.</summary>
+    /// <summary>
+    /// How long a request waits for the group before that counts as an outage; 1 second by default. The limiter then logs a
+    /// warning, and the next requests do not wait, while it asks the group again in the background.
+    /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Whether every request is refused during an outage. By default, each process then counts alone, so that three processes
-    /// admit up to three times the limit.
+    /// admit up to three times the limit. It also decides about a key that the group refuses, because the key exceeds
+    /// <c>raft.admission.max-command-bytes</c>, or is new while the quota is full.
     /// </summary>
     public bool RefusesDuringOutage { get; init; }
 }

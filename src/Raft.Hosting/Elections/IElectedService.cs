@@ -11,7 +11,8 @@ public interface IElectedService
     /// <param name="stoppingToken">Canceled when the host stops, or when this process has lost the lock.</param>
     /// <returns>
     /// A task that completes when the work has stopped. If it completes earlier, the process keeps the lock, so that no other
-    /// repeats the work. If it fails, the lock is released, and the next candidate runs the service.
+    /// repeats the work. If it fails, the lock is released, and the next candidate runs the service. This process
+    /// logs the error, and stands for election again after 1 to 30 seconds.
     /// </returns>
     Task RunAsync(long fencingToken, CancellationToken stoppingToken);
 }

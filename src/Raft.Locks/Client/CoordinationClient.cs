@@ -12,6 +12,9 @@ namespace Raft.Locks;
 /// </summary>
 /// <remarks>
 /// Use one instance per process, because it renews everything that it holds with a single command. Instances are thread-safe.
+/// <para>A group's limits are fixed. It holds 64 MiB, with 100,000 held resources, 100,000 counters that are not 0, and 10,000
+/// clients. An HTTP caller counts as a client for each lock that it holds or waits for. A resource has at most 1,000 permits and
+/// 1,000 waiters. A name has at most 256 characters, a published value 4,096, and the time to live is at most one day.</para>
 /// </remarks>
 /// <example>
 /// <code>

@@ -48,7 +48,7 @@ public sealed class ImportSource
             new SourceJournal(system, journal, snapshotStore, timeout, new SqlCatalog(system, journal, snapshotStore, timeout)));
     }
 
-    /// <summary>Reads any other Akka.Persistence plugins.</summary>
+    /// <summary>Reads any other Akka.Persistence plugins. The verification does not compare their stored bytes.</summary>
     /// <param name="journal">The journal's plugin ID. It must have no event adapters.</param>
     /// <param name="snapshotStore">The snapshot store's plugin ID; null to copy no snapshots.</param>
     /// <param name="queries">
@@ -79,7 +79,8 @@ public sealed class ImportSource
     }
 
     /// <summary>
-    /// Reads another Raft journal. Payloads are copied as bytes, so only projections need the application's types.
+    /// Reads another Raft journal. Payloads are copied as bytes, so only projections need the application's types. Connect a
+    /// second, client-only <c>RaftRuntime</c> to its servers, and pass the result of <c>RaftPersistence.Get(runtime)</c>.
     /// </summary>
     /// <param name="store">The client of the group, whose <c>max-command-bytes</c> must not exceed the target's.</param>
     /// <returns>The source.</returns>

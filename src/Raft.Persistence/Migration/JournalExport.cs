@@ -8,7 +8,8 @@ public static class JournalExport
 {
     /// <summary>
     /// Copies all entities into empty SQL tables, verifies the copy, and translates the projections' offsets. Bytes, sequence
-    /// numbers, timestamps, tags and the order of all events are preserved. The Raft journal is not changed.
+    /// numbers, timestamps, tags and the order of all events are preserved. The Raft journal is not changed. All events get the
+    /// same writer ID, so that the SQL plugin's replay filter discards none.
     /// </summary>
     /// <param name="application">
     /// An actor system that has the application's serializers and the SQL plugins' settings, and whose Raft runtime was built

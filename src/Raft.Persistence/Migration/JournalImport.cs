@@ -33,7 +33,8 @@ public static class JournalImport
     /// </exception>
     /// <remarks>
     /// The call can be repeated after any failure, and can run in several processes at once; a run copies only what is
-    /// missing. It never modifies the sources' data, or an entity that has already written to the target.
+    /// missing. It never modifies the sources' data, or an entity that has already written to the target. Each run reads the
+    /// sources again, and scans the events that were written since the import. It moves a projection only once.
     /// <para>After an import, the target's offsets start at a multiple of 10^15, and its queries reject every offset of the
     /// sources.</para>
     /// </remarks>

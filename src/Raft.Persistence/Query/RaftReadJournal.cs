@@ -19,7 +19,7 @@ namespace Raft.Persistence;
 /// <remarks>
 /// An offset is a <see cref="Sequence"/>: the event's position among all events. It is identical on all servers and never
 /// changes, and no event ever appears below an offset that has already been read. Timestamps are UTC ticks from the writer's
-/// clock.
+/// clock. Offsets jump after a change of leader, a restore and a forced recovery.
 /// <para>While the group is unavailable, a live query waits, and a current query fails with a
 /// <see cref="RaftPersistenceException"/> after <c>read-timeout</c>. A running query also fails with that exception if its
 /// group is restored from a backup: at its next page, or within ten times <c>resend-after</c> (10 s in total by default) of
