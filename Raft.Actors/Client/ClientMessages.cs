@@ -12,6 +12,7 @@ namespace Raft.Messages;
 /// <param name="Timeout">
 /// The time limit, including retries. The default, <see langword="null"/>, uses <see cref="RaftClientSettings.Timeout"/>.
 /// </param>
+/// <remarks>A server's actor does not accept this message.</remarks>
 public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = null)
 {
     /// <summary>

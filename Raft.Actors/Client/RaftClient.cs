@@ -25,6 +25,8 @@ namespace Raft;
 /// <para>Actors can send requests such as <see cref="Apply"/> directly to <see cref="Actor"/>, wrapped in a
 /// <see cref="ClientRequest"/> to set a timeout or a context. Each actor's commands are applied in the order sent. Messages and
 /// calls count as different senders.</para>
+/// <para>The client does not wait for one command's response before it sends the next. Only when a command needs a retry do its
+/// later commands wait for it, whichever actor sent them.</para>
 /// </remarks>
 /// <example>
 /// Apply a command, then run a linearizable query. The state machine defines the meaning of both.

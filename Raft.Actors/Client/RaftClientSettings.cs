@@ -16,6 +16,11 @@ public sealed record RaftClientSettings
     /// <see cref="ClusterRole"/> is set. The client finds the leader through them, and then follows the group's membership: it
     /// uses the current voters, and those nonvoters that are listed here.
     /// </summary>
+    /// <remarks>
+    /// The client refreshes the members every 5 seconds, or every minute if its process hosts one. It stays with the group of its
+    /// own process's server, or else with the first leader that it finds. Until a server in its process has read its journal, and
+    /// so knows its group, the client uses no other server.
+    /// </remarks>
     public ImmutableArray<string> Contacts { get; init; } = [];
 
     /// <summary>
@@ -31,6 +36,10 @@ public sealed record RaftClientSettings
     /// The time without a response after which a request is resent to another server, if that is safe. Default: 2 seconds. After
     /// an eighth of it the client starts probing the servers for a new leader. Requests may have shorter timeouts.
     /// </summary>
+    /// <remarks>
+    /// A server that is silent for this long is avoided for 30 seconds, or until it responds to a probe. A watch polls the
+    /// servers in turn, so a dead or lagging server delays it by at most this time.
+    /// </remarks>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>

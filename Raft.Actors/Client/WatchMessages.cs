@@ -12,7 +12,7 @@ namespace Raft.Messages;
 /// The actor that receives the changes. It must be local; other processes need their own client. The watch ends when the
 /// subscriber stops.
 /// </param>
-/// <param name="From">The first revision to report, or 0 for changes from now on.</param>
+/// <param name="From">The first revision to report, 1 for the group's first change, or 0 for changes from now on.</param>
 /// <param name="Prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
 /// <remarks>
 /// The subscriber receives <see cref="WatchStarted"/>, any number of <see cref="KeysChanged"/>, and finally
@@ -48,7 +48,7 @@ public sealed record StopWatching;
 /// subscriber responds with <see cref="ContinueWatch"/>.
 /// </summary>
 /// <param name="Changes">The changes in index order; never empty.</param>
-/// <param name="Next">The index from which to resume watching after these changes have been processed.</param>
+/// <param name="Next">The revision from which to resume watching after these changes have been processed.</param>
 public sealed record KeysChanged(ImmutableArray<KeyChange> Changes, long Next);
 
 /// <summary>
@@ -61,7 +61,7 @@ public sealed record ContinueWatch;
 /// The last message of a watch to its subscriber. It is not sent if the subscriber stops, sends <see cref="StopWatching"/>,
 /// or repeats its request.
 /// </summary>
-/// <param name="Next">The index from which to resume watching. All earlier changes were delivered.</param>
+/// <param name="Next">The revision from which to resume watching. All earlier changes were delivered.</param>
 /// <param name="End">The reason why the watch ended.</param>
 /// <param name="Reason">A human-readable description of the reason.</param>
 public sealed record WatchEnded(long Next, WatchEnd End, string Reason)
@@ -89,6 +89,10 @@ public sealed record WatchEnded(long Next, WatchEnd End, string Reason)
 public enum WatchEnd : byte
 {
     /// <summary>The next changes are no longer available, because they were compacted or are too old.</summary>
+    /// <remarks>
+    /// A watch also ends this way if its group was bootstrapped again: a new group's revisions start from the clock, and so are
+    /// higher than the old ones.
+    /// </remarks>
     Compacted = 0,
 
     /// <summary>

@@ -60,6 +60,7 @@ public sealed class RaftTestCluster : IAsyncDisposable
 
     /// <summary>Silently drops all messages between one process and the others, in both directions.</summary>
     /// <param name="process">The process's number, from 0. Its own clients still reach its own servers.</param>
+    /// <remarks>Commands through that process's clients then fail after their timeout, by default 10 real seconds.</remarks>
     public async Task IsolateAsync(int process)
     {
         await ThrottleAsync(process, Blackhole.Instance).ConfigureAwait(false);

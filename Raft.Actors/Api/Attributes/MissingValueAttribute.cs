@@ -6,6 +6,11 @@ namespace Raft;
 /// </summary>
 /// <remarks>
 /// Changing this value changes what the old rows read. A server does not start if the value does not fit the property's type.
+/// <para>Without this attribute, the property gets its initializer or its parameter's default. If it has neither, it is zero,
+/// false, an empty string or an empty collection, or null for one of your own classes. A table requires the attribute if that
+/// default varies, has changed between releases, or is ambiguous, as when a constructor overrides an initializer.</para>
+/// <para>A row that a release has written holds all of that release's properties. So the attribute does not correct rows that
+/// were written with a wrong default; use a command for those.</para>
 /// </remarks>
 /// <example>
 /// New prices are in dollars, but those from before the property are in euros:

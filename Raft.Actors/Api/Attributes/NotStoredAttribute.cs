@@ -4,6 +4,7 @@ namespace Raft;
 /// Declares that a field or property, such as a cache, may be lost. It is neither stored nor compared, and has its initial value
 /// whenever its object is read. <c>JsonIgnore</c> does not have this effect, because it also serves to keep data out of HTTP.
 /// </summary>
+/// <remarks>Put it on the property, or on its field if you have declared one.</remarks>
 /// <example>
 /// A reference to the parent, which would be a cycle:
 /// <code>

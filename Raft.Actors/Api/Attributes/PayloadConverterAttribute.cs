@@ -12,7 +12,7 @@ namespace Raft;
 /// </remarks>
 /// <param name="converter">
 /// A <see cref="JsonConverter{T}"/> or a <see cref="JsonConverterFactory"/> with a parameterless constructor. It must be
-/// thread-safe, and must keep reading what earlier releases wrote.
+/// thread-safe, must not block, and must keep reading what earlier releases wrote.
 /// </param>
 /// <example>
 /// <code>

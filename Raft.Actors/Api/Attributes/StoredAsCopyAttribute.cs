@@ -4,6 +4,11 @@ namespace Raft;
 /// Declares that the static instances of a type are only templates, so that a row is meant to keep its own copy. Without this
 /// attribute such a type is refused, because a stored copy stops being equal to its instance once a release changes that.
 /// </summary>
+/// <remarks>
+/// Do not compare such copies with the instances. A type needs the attribute only if it has several static instances, and is a
+/// class without <c>==</c> or, in a row or a dictionary, has several properties. A struct never needs it, and neither does a
+/// record with one property, such as <c>Currency(string Code)</c>.
+/// </remarks>
 /// <example>
 /// An account keeps the price at which it was opened:
 /// <code>

@@ -59,6 +59,11 @@ public sealed record Apply(object Command) : GroupBoundRequest
     /// too long for that, it responds with <see cref="Overloaded"/>. Null, the default, stands for 10 seconds.
     /// <see cref="RaftClient"/> sets it automatically.
     /// </summary>
+    /// <remarks>
+    /// The leader refuses the command if it predicts a wait of more than three quarters of this time. With a typed state machine,
+    /// it also refuses an admitted command that has waited that long for its handler. It learns the cost only by running
+    /// commands, so it admits a first burst of slow ones. <see cref="RaftClient"/> therefore starts with 64 commands in flight.
+    /// </remarks>
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>
@@ -66,6 +71,10 @@ public sealed record Apply(object Command) : GroupBoundRequest
     /// it is sent, and every duplicate gets the original result. If the session has ended, the response is
     /// <see cref="SessionExpired"/>. If null, every duplicate is applied.
     /// </summary>
+    /// <remarks>
+    /// A result that exceeds <c>raft.sessions.max-result-bytes</c>, or whose type is not listed in <c>raft.types</c>, is returned
+    /// only once. A duplicate then gets <see cref="ResultNotRetained"/>.
+    /// </remarks>
     public CommandSession? Session { get; init; }
 
     /// <summary>
@@ -88,6 +97,13 @@ public sealed record Apply(object Command) : GroupBoundRequest
     /// another command with the key gets <see cref="IdempotencyConflict"/>. A command that fails leaves its key unused. Any other
     /// state machine responds with <see cref="InvalidRequest"/>.
     /// </summary>
+    /// <remarks>
+    /// A key is unique within its group. The stored result counts twice toward <c>raft.transactions.max-bytes</c>. When commands
+    /// are compared, the order of the items does not matter in members that are declared as sets, bags or unordered dictionaries.
+    /// <para>A repeat still matches after a release that adds a property to the command, or one that changes a default. After
+    /// both, or after a change of the result's type, a true repeat can get <see cref="IdempotencyConflict"/>. So deploy such
+    /// changes further apart than keys are kept.</para>
+    /// </remarks>
     public string? IdempotencyKey { get; init; }
 
     /// <summary>Why the key is unusable; null if it is usable, or if there is none.</summary>
@@ -177,6 +193,10 @@ public sealed record Read(object Query, ReadConsistency Consistency = ReadConsis
     /// The maximum staleness of a <see cref="ReadConsistency.Bounded"/> read, measured on the serving node's clock. Null uses
     /// 5 seconds. Must not be negative.
     /// </summary>
+    /// <remarks>
+    /// The bound needs no synchronized clocks. A server asks the leader for its commit index, and counts from the moment at which
+    /// it asked. A read in the second half of the bound makes it ask again in the background.
+    /// </remarks>
     public TimeSpan? MaxStaleness { get; init; }
 
     /// <summary>

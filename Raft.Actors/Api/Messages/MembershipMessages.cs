@@ -5,7 +5,7 @@ namespace Raft.Messages;
 /// <summary>
 /// The base type of single-server membership changes (dissertation 4.1). The leader responds with
 /// <see cref="ConfigurationChanged"/> once the change is committed, or with a <see cref="RaftFailure"/>, usually
-/// <see cref="ConfigurationRefused"/>.
+/// <see cref="ConfigurationRefused"/>. A request that changes nothing writes no log entry.
 /// </summary>
 /// <param name="Server">The server to add, change or remove.</param>
 public abstract record MembershipRequest(ServerId Server) : GroupBoundRequest

@@ -40,6 +40,8 @@ public enum ObservationKinds
 /// sends <see cref="StopObserving"/>. Subscribing again replaces the kinds and resends the current state.
 /// <para>Observers must be local, because a remote one would have to be watched across network partitions. Every process has
 /// its own server or client to query.</para>
+/// <para>A change that is undone while the node handles a single message is not reported. The rate of events does not depend on
+/// the rate of commands.</para>
 /// </remarks>
 public sealed record Observe(IActorRef Observer, ObservationKinds Kinds = ObservationKinds.All)
     : INoSerializationVerificationNeeded;

@@ -10,6 +10,8 @@ namespace Raft;
 /// <para>The bytes must not depend on how the state was reached. For example, a <c>Dictionary</c> enumerates differently
 /// after a restore than after a replay. Sort the items, or sum a hash of each item. Different bytes for equal states cause an
 /// unnecessary repair.</para>
+/// <para>Hashing can overlap with the next snapshot or with a restore. So two snapshots must not share a buffer, and a restore
+/// must not change the data that an earlier snapshot still reads.</para>
 /// </remarks>
 public interface ICanonicalSnapshot : IStateMachineSnapshot
 {
@@ -31,7 +33,7 @@ public interface ICanonicalSnapshot : IStateMachineSnapshot
     /// <exception cref="StateDamagedException">The stored state is damaged.</exception>
     /// <remarks>
     /// The sequence is enumerated at most once, on a background thread, throttled to
-    /// 64 MiB per second. Keep the work per block within a millisecond or two.
+    /// 256 MiB per second. Keep the work per block within a millisecond or two.
     /// </remarks>
     IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => Blocks();
 }

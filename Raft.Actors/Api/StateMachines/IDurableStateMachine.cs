@@ -16,6 +16,8 @@ namespace Raft;
 /// <para>After an exception, the library disposes the state machine and opens a new instance. <see cref="Sync"/>, views,
 /// scrubs and the delegates returned by <see cref="BeginQuery"/> run concurrently on other threads, and all finish before
 /// disposal.</para>
+/// <para>A transfer to a lagging server starts again if a snapshot takes over a minute to produce one block. Each new attempt
+/// allows twice as long.</para>
 /// </remarks>
 public interface IDurableStateMachine : IStateMachine, IDisposable
 {

@@ -70,7 +70,8 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
 /// <remarks>
 /// Reading and installing are separate steps, so that an unreadable backup is refused before any change.
 /// <para>The callback must leave the stream at its end. Otherwise the snapshot is refused, because the restored state would lack
-/// what the other bytes hold. To drop data on purpose, read it or seek past it.</para>
+/// what the other bytes hold. Read any decompressor around it to its end too. To drop data on purpose, read it or seek past
+/// it.</para>
 /// </remarks>
 /// <param name="read">
 /// A callback that reads the state, without changing the state machine, and returns an action that installs it. It must throw if

@@ -21,6 +21,7 @@ public interface ITableWatcher
     /// (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or no server has responded in
     /// time.
     /// </exception>
+    /// <remarks>If this process has the state machine's class, it converts rows that were written before a migration.</remarks>
     IAsyncEnumerable<Change<TKey, TRow>> WatchAsync<TKey, TRow>(
         string table, long? after = null, CancellationToken cancellationToken = default);
 
@@ -38,6 +39,7 @@ public interface ITableWatcher
     /// There is no such table (<see cref="InvalidRequest"/>); a row has another type (<see cref="WrongResultType"/>); or the
     /// rows could not be kept current for <see cref="RaftClientSettings.WatchTimeout"/> (<see cref="DeadlineExceeded"/>).
     /// </exception>
+    /// <remarks>Even for a range, this process receives the changes of the whole table.</remarks>
     IAsyncEnumerable<TableUpdate<TKey, TRow>> FollowAsync<TKey, TRow>(
         string table,
         Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? range = null,

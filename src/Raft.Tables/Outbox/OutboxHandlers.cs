@@ -24,6 +24,7 @@ public sealed record OutboxMessage<T>(string Id, T Body, int Attempt);
 
 /// <summary>A service that carries out the messages of one type, for example by sending mail.</summary>
 /// <typeparam name="T">The type of the messages.</typeparam>
+/// <remarks>It runs on the thread pool. Unlike a command's handler, it may send commands to the group.</remarks>
 public interface IOutboxHandler<T>
 {
     /// <summary>Carries out a message. It runs in the leader's process, after the command that sent it is committed.</summary>
@@ -79,6 +80,10 @@ public sealed class OutboxHandlers
     /// </param>
     /// <param name="options">The timeout, concurrency and retry policy; by default those of <c>raft.outbox</c>.</param>
     /// <inheritdoc cref="Add{T}(Func{OutboxMessage{T}, CancellationToken, Task}, OutboxHandlerOptions)" path="/exception"/>
+    /// <remarks>
+    /// An actor that fails should respond with <see cref="Status.Failure"/>. If it throws instead, the message is retried only
+    /// after the timeout.
+    /// </remarks>
     public OutboxHandlers Add<T>(IActorRef actor, OutboxHandlerOptions? options = null)
         where T : notnull
     {

@@ -113,6 +113,10 @@ public class RowRange<TOrder, TKey, TRow> : IEnumerable<KeyValuePair<TKey, TRow>
     /// A type with one public constructor, whose parameters have the names and types of some properties of the table's rows.
     /// </typeparam>
     /// <exception cref="ArgumentException"><typeparamref name="TPart"/> does not fit the rows.</exception>
+    /// <remarks>
+    /// A row is still decoded whole if it awaits a migration or lacks one of the properties, or if one of them is computed or has
+    /// none of the simplest types (docs/internals/rows.md).
+    /// </remarks>
     /// <example><code>State.Orders.As&lt;Due&gt;().Values.Sum(due => due.Amount)</code></example>
     public RowRange<TOrder, TKey, TPart> As<TPart>()
         where TPart : notnull => new(Handle, _index, _range, Projection<TPart>.Of(Handle.Definition.Rows));

@@ -44,6 +44,10 @@ public sealed class CommandContext
     /// The wall time, in UTC, to the millisecond. It is the leader's, unless a majority of the servers contradicts that. It goes
     /// back when clocks are corrected, so order events by <see cref="TransactionNumber"/>.
     /// </summary>
+    /// <remarks>
+    /// If the leader's clock differs from most by more than <c>raft.health.max-clock-skew</c>, this is the latest time that a
+    /// majority of the clocks has reached: with three servers, the middle clock.
+    /// </remarks>
     public DateTimeOffset Timestamp => DateTimeOffset.FromUnixTimeMilliseconds(_input.Timestamp);
 
     /// <summary>
@@ -73,6 +77,11 @@ public sealed class CommandContext
     /// <param name="command">The command. It commits exactly once and never early; if it fails, it is retried.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>
     /// <exception cref="ArgumentException">The command would not be read back equal (docs/guide/serialization.md).</exception>
+    /// <remarks>
+    /// A change of leader does not pause the delay. If the clocks are set back meanwhile, the timer waits that much longer, so
+    /// that its handler sees no <see cref="Timestamp"/> before the due time. A step of more than a minute is ignored, because it
+    /// corrects a wrong clock. A restart of all servers can add up to two minutes (<c>raft.log-time-interval</c>).
+    /// </remarks>
     public void Schedule(string name, TimeSpan delay, IRaftCommand command) =>
         Write(CreateTimer(name, Timestamp, command) with
         {
@@ -125,6 +134,10 @@ public sealed class CommandContext
     /// <exception cref="ArgumentException">
     /// The expression is malformed or never matches, the zone is unknown, or the command would not be read back equal.
     /// </exception>
+    /// <remarks>
+    /// An expression counts as an interval if its time has a <c>*</c>, a <c>-</c> or a <c>/</c>. If it gives both a day of the
+    /// month and a weekday, both must match.
+    /// </remarks>
     public void ScheduleRecurring(
         string name, string cron, string timeZone, IRaftCommand command, MissedRuns missed = MissedRuns.RunOnce)
     {

@@ -53,6 +53,10 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
 
     /// <summary>The replicated state. A command's handler may change or replace it; a query's handler gets a copy.</summary>
     /// <exception cref="InvalidOperationException">It is used outside of a handler, or a query replaces it.</exception>
+    /// <remarks>
+    /// Use it only on the handler's own thread. A handler that has timed out, or whose query was cancelled, gets an exception the
+    /// next time that it uses the state.
+    /// </remarks>
     protected TState State
     {
         get => (TState)Schema.GetState(Current);
@@ -80,6 +84,7 @@ public abstract class TypedStateMachine<TState> : TypedStateMachine
     /// <param name="source">Leave this to the compiler. A page's cursor is refused once the function's text has changed.</param>
     /// <returns>The index, for use in handlers.</returns>
     /// <exception cref="RaftConfigurationException">The name is in use, or the value's type cannot be a key.</exception>
+    /// <remarks>Uniqueness is checked after the handler returns, so one command can swap the values of two rows.</remarks>
     protected TableIndex<TValue, TKey, TRow> Index<TKey, TRow, TValue>(
         Func<TState, Table<TKey, TRow>> table,
         string name,

@@ -90,6 +90,10 @@ public abstract partial class TypedStateMachine : IMessageTypeSource
     /// query.
     /// </param>
     /// <exception cref="RaftConfigurationException">Another handler already covers such queries.</exception>
+    /// <remarks>
+    /// The library may abort a long query and start it again, so the handler may run twice for one request. A query that reads
+    /// thousands of rows may fail once live objects fill more than 65% of the memory that .NET may use.
+    /// </remarks>
     protected void Query<TQuery, TResult>(Func<TQuery, TResult> handler)
         where TQuery : IRaftQuery<TResult>
     {
