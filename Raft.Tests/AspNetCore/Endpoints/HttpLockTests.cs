@@ -65,6 +65,24 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.Equal("b", holder.GetProperty("owner").GetString());
     }
 
+    [Theory]
+    [InlineData(3_000, 3_000)]
+    [InlineData(60_000, 10_000)]
+    public async Task Waiter_is_told_how_long_its_queue_position_lasts(int timeToLive, int expected)
+    {
+        await SendAsync(HttpMethod.Post, "/locks/l?owner=a&ttl-ms=600000");
+
+        var queued = await SendAsync(HttpMethod.Post, $"/locks/l?owner=b&wait-ms=1&ttl-ms={timeToLive}");
+
+        Assert.Contains($"within {expected} ms", queued.Text("error"), StringComparison.Ordinal);
+        foreach (var (logTime, waiters) in new[] { (expected - 1, 1), (expected, 0) })
+        {
+            Volatile.Write(ref _logTime, logTime);
+            await SendAsync(HttpMethod.Post, "/counters/commands?add=1");
+            Assert.Equal(waiters, (await SendAsync(HttpMethod.Get, "/locks/l")).Body.GetProperty("waiting").GetArrayLength());
+        }
+    }
+
     [Fact]
     public async Task Lock_expires_unless_it_is_renewed()
     {

@@ -39,6 +39,9 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         is GatewayResponse.Failed { Failure.Outcome: RaftOutcome.NotDone }
         or GatewayResponse.NoResponse { Outcome: RaftOutcome.NotDone };
 
+    // The queue position expires quickly, because the client may never retry.
+    private static long QueueTimeOf(LockRequest request) => Math.Min(request.TimeToLive, QueuePositionTtlMs);
+
     private static string NewOwner() => Guid.NewGuid().ToString("N");
 
     /// <summary>
@@ -102,11 +105,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         var acquire = new Acquire(
             request.Name, request.Claim.Owner, request.Claim.Ticket, request.Wait > TimeSpan.Zero, request.Permits,
             TimeToLive: request.TimeToLive);
-
-        // The queue position expires quickly, because the client may never retry.
         var claim = new EnteringClaim(
-            acquire, Math.Min(request.TimeToLive, QueuePositionTtlMs),
-            command => group.ApplyAsync(command, settings.RequestTimeout, context.RequestAborted));
+            acquire, QueueTimeOf(request), command => group.ApplyAsync(command, settings.RequestTimeout, context.RequestAborted));
         var client = context.Connection.RemoteIpAddress;
         bool isHeld;
         try
@@ -138,9 +138,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         // Limit the wait, so that the lock still has a useful time to live when the response arrives, and the response
         // arrives before the request times out.
         var waitDeadline = Deadline.After(request.Wait)
-            .AtMost(TimeSpan.FromMilliseconds(request.TimeToLive) / 2)
-            .AtMost(settings.RequestTimeout / 2)
-            .AtMost(TimeSpan.FromMilliseconds(QueuePositionTtlMs) / 2);
+            .AtMost(TimeSpan.FromMilliseconds(QueueTimeOf(request)) / 2)
+            .AtMost(settings.RequestTimeout / 2);
         var grants = new GrantWatcher(group, acquire.Owner, TimeProvider.System, RetryInterval);
         while (true)
         {
@@ -167,7 +166,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
                         context,
                         $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; "
                             + (request.HasExplicitOwner
-                                ? $"retry with the same owner within {QueuePositionTtlMs / 1000} s to keep the queue position"
+                                ? $"retry with the same owner within {QueueTimeOf(request)} ms to keep the queue position"
                                 : "pass the parameter 'owner' to keep the queue position across retries"));
                     return false;
                 case Waiting:
