@@ -40,6 +40,7 @@ internal sealed record MemberConfiguration
           servers = [{{Each(Numbers(), of => $"{{ id = n{of}, address = \"akka.tcp://raft@{Server(of)}\" }}")}}]
           storage.directory = "./data"
           tls.insecure = on
+          auto-init = on
         }
         akka.remote.dot-netty.tcp { {{EndpointHocon(Server(Number))}} }
         member {

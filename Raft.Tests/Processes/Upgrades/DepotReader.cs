@@ -17,6 +17,9 @@ internal sealed class DepotReader(DepotRecording recording)
         var (data, facts) = (directory["data"], recording.FactsOf(provider));
         await recording.UnpackAsync(provider, data);
         DataTarball.DeleteOrigins(data);
+
+        // A restore during the recording has saved the state that it replaced there.
+        var quarantined = ListQuarantined(data);
         string[] settings = provider == "postgres"
             ? await LoadDumpAsync(data, database)
             : await UnpackArchiveAsync(provider == "files" ? "encrypted" : "compressed", directory["store"]);
@@ -35,8 +38,15 @@ internal sealed class DepotReader(DepotRecording recording)
         }
 
         await DepotRecorder.TakeSnapshotsAsync(server.Client);
-        Assert.Empty(Directory.GetDirectories(data, "quarantine", SearchOption.AllDirectories));
+        Assert.Equal(quarantined, ListQuarantined(data));
         Assert.Empty(server.Errors);
+
+        static string[] ListQuarantined(string data) =>
+        [
+            .. Directory.GetFileSystemEntries(data, "*", SearchOption.AllDirectories)
+                .Where(static path => path.Contains("quarantine", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>Restores the backup <c>plain</c>, <c>compressed</c> or <c>encrypted</c> into a new cluster.</summary>
