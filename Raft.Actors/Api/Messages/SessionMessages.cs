@@ -32,8 +32,8 @@ public sealed record KeepSessionAlive(long SessionId, long LowestPendingSequence
 public sealed record CloseSession(long SessionId) : GroupBoundRequest;
 
 /// <summary>The response to a successful <see cref="RegisterSession"/>.</summary>
-/// <param name="SessionId">The ID of the session, which is the index of the entry that registered it.</param>
-/// <param name="Timeout">The idle time after which the session expires, measured by the leader's clock.</param>
+/// <param name="SessionId">The ID of the session. It is never used again, even by a group that replaces this one.</param>
+/// <param name="Timeout">The idle time after which the session expires, measured in log time.</param>
 /// <param name="MaxResults">
 /// The number of results that the session retains (1,024). A command's sequence number must be
 /// less than the lowest pending sequence number plus this value.

@@ -99,7 +99,7 @@ internal sealed class ObjectCodec(EncryptionKeys keys, bool allowsUnencrypted = 
         var known = Encrypts ? $"only {string.Join(", ", KeyIds)}" : "no key";
         return new ChunkCodec(keys.TryCreateCipher(id, header) ?? throw new InvalidDataException(
             $"the data is encrypted with the key of ID {id:x16}, but this process has {known}; add that key to "
-            + "raft.backup.encryption-key, or pass --key-file to raftctl"));
+            + "raft.backup.encryption-key, or pass --key-file if raftctl itself reads the data"));
     }
 
     /// <summary>Disposal does nothing, so that a writer that closes its stream does not end the object.</summary>

@@ -33,7 +33,7 @@ internal sealed class ApplicationChanges(Config before, Config after)
         if (changes.Count > 0)
         {
             Logging.GetLogger(application, typeof(ApplicationChanges)).Info(
-                "Raft changed these settings of actor system {ActorSystem} (docs/guide/hosting.md): {Settings}",
+                "Raft changed these settings of actor system {ActorSystem} (docs/guide/actor-systems.md): {Settings}",
                 application.Name, string.Join("; ", changes));
         }
     }

@@ -34,7 +34,7 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
     // The state that the latest restore replaced. An import uses it to preserve the locks that are currently held.
     private CoordinationState _stateBeforeRestore = CoordinationState.Empty;
 
-    /// <summary>Creates an empty coordinator. docs/guide/locks.md lists its limits.</summary>
+    /// <summary>Creates an empty coordinator.</summary>
     /// <param name="feed">The feed that wakes the waiters. Without one, they notice a grant only when they next read.</param>
     public Coordinator(ChangeFeed? feed = null)
         : this(new CoordinationLimits()) => _feed = feed;
