@@ -37,7 +37,8 @@ public sealed class PickupDeskTests
     [Fact]
     public async Task All_desks_together_allow_three_attempts_a_minute()
     {
-        Assert.Equal([true, true, true, false], [await TryAsync(), await TryAsync(), await TryAsync(), await TryAsync()]);
+        bool[] admitted = [await TryAsync(), await TryAsync(), await TryAsync(), await TryAsync()];
+        Assert.Equal([true, true, true, false], admitted);
 
         _group.Advance(TimeSpan.FromMinutes(1));
 
