@@ -390,8 +390,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "Math.Min(Math.Min(Permits - holders.Count, waiters.Length), 1)"),
         ForLocks("locks: more holders than permits", "StateMachine/Resource.cs",
             "Holders.Length < Permits", "Holders.Length < Permits + (Permits / 2)"),
-        ForLocks("locks: a release ends a later hold", "StateMachine/Coordinator.cs",
-            "            || (release.Token > 0 && !HoldsToken(release.Owner, owner, release.Token)))", "            || false)"),
+        ForPackage("locks: a release ends a later hold", "Locks/StateMachine/Coordinator.cs",
+            "            || (release.Token > 0 && !HoldsToken(release.Owner, owner, release.Token)))", "            || false)")
+            with { Needs = "locks" },
         ForLocks("locks: a release without a token ends a later hold", "StateMachine/Coordinator.cs", "owner.HasReceivedToken",
             "_now < 0"),
         ForLocks("locks: an owner that has left stays in the queue", "StateMachine/Coordinator.cs",

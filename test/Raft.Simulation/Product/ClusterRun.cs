@@ -115,12 +115,15 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         foreach (var service in Services)
         {
             await CheckReplicasAsync(service, bound);
+            await service.CheckRareCallsAsync();
         }
 
         foreach (var archiving in Services.Select(static service => service.Archiving).OfType<LogArchiving>())
         {
             await RequireAsync(bound, _ => archiving.FindUnhealthy());
             await archiving.CheckFinallyAsync();
+            await archiving.CheckDeposedLeaderAsync();
+            await RequireAsync(bound, service => FindUnhealthy(service) ?? archiving.FindUnhealthy());
         }
 
         if (Services is [TypedService typed])

@@ -25,6 +25,34 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name) :
         return base.Read(key, blocks, backup);
     }
 
+    /// <summary>Overflows a small history of changes, and starts a watch at each of them. None may begin later.</summary>
+    public override async Task CheckRareCallsAsync()
+    {
+        const int ValueBytes = 500;
+        var dictionary = new ReplicatedDictionary<string, byte[]>(Admin, "evicted");
+        var versions = new List<long>();
+        while (Cluster.Plan.WatchBytes < 20 * ValueBytes && (versions.Count - 2) * ValueBytes < Cluster.Plan.WatchBytes)
+        {
+            versions.Add(await dictionary.SetAsync(Item, new byte[ValueBytes]));
+        }
+
+        foreach (var version in versions)
+        {
+            await Cluster.TryAsync(WatchFromAsync(version));
+        }
+
+        async Task WatchFromAsync(long version)
+        {
+            await foreach (var change in dictionary.WatchAfterAsync(version - 1).Take(1))
+            {
+                if (change.Version != version)
+                {
+                    Cluster.Report($"a watch skipped a change; it began at version {change.Version} instead of {version}");
+                }
+            }
+        }
+    }
+
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new KeyValueStateMachine(feed);
 
     protected override void StartClients()

@@ -21,6 +21,26 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
         ? "a lock that nobody holds cannot be acquired"
         : _relay!.FindStalled() ?? base.FindStalled(since);
 
+    /// <summary>Lets the release of an owner's first grant arrive after its second, as through a slow HTTP server.</summary>
+    public override async Task CheckRareCallsAsync()
+    {
+        const string Late = "late-release";
+        var group = new CoordinationGroup(Admin);
+        var acquire = new Acquire(Late, Late, 0);
+        await SendAsync(new Enter(Late, (long)TimeSpan.FromMinutes(1).TotalMilliseconds));
+        var first = (Granted)await SendAsync(acquire);
+        var second = (Granted)await SendAsync(acquire);
+        await SendAsync(new Release(Late, Late, 0, first.Token));
+        if ((await group.InspectAsync(Late, default)).Holders is not [var holder] || holder.Token != second.Token)
+        {
+            Cluster.Report($"a late release has ended a later hold; tokens {first.Token} and {second.Token}");
+        }
+
+        await SendAsync(new Leave(Late));
+
+        Task<CoordinationResult> SendAsync(CoordinationCommand command) => group.ApplyAsync(command, TimeToLive, default);
+    }
+
     // The previous release publishes nothing, so its servers lose every notification.
     protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) =>
         new Coordinator(replica is not null && Cluster.Library.LevelOf(replica.Id) < GroupLevel.Newest ? null : feed);

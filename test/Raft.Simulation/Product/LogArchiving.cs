@@ -1,5 +1,6 @@
 using Raft.Actors.Client;
 using Raft.Actors.Node;
+using Raft.Actors.Transport.Peers;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
@@ -27,6 +28,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     private readonly Dictionary<ServerId, Process> _processes = [];
     private readonly List<(TimeSpan At, History History, long Index)> _applied = [];
     private readonly List<(History History, BackupFile Backup)> _backups = [];
+    private GroupIdentity? _predecessor;
     private bool _isClosing;
     private bool _mustWait;
     private bool _isRestoringLoss;
@@ -106,7 +108,11 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     }
 
     /// <summary>Called before new servers with empty disks replace the service's.</summary>
-    public void OnDeploying() => _mustWait = Cluster.Bucket.List($"archive/{service.Name}").Any();
+    public void OnDeploying()
+    {
+        _mustWait = Cluster.Bucket.List($"archive/{service.Name}").Any();
+        _predecessor = _applied.LastOrDefault().History?.Group;
+    }
 
     /// <summary>Records that the operator restores the group, or lets it start empty.</summary>
     public void AllowOpening() => _mustWait = false;
@@ -186,6 +192,47 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
     }
 
+    /// <summary>Replaces a leader before it notices that it is cut off. Its lag must allow for its successor's writes.</summary>
+    public async Task CheckDeposedLeaderAsync()
+    {
+        if (!SeededRandom.Stream(Cluster.World.Seed, "deposed archiver").Chance(0.2)
+            || service.Group.Leader is not { Node: { } deposed } leader)
+        {
+            return;
+        }
+
+        var network = service.Hosts.Network;
+        var followers = service.Group.Voters.FindAll(voter => voter != leader);
+        Cluster.Bucket.RefusesWrites = true;
+        foreach (var follower in followers)
+        {
+            network.Cut(leader.Id, follower.Id);
+            network.NodeOf(follower.Server.Incarnation!).Tell(new PeerUnreachable(leader.Server.Address, PeerWatch.Attempts - 1));
+        }
+
+        while (leader.Node?.Role == RaftRole.Leader)
+        {
+            await Cluster.DelayAsync(TimeSpan.FromMilliseconds(20));
+            if (service.Group.Leader?.Node is { } successor && successor.Term > deposed.Term)
+            {
+                Cluster.Coverage.Add("archiver of a deposed leader");
+                RecordApplied(successor);
+                await CheckLagAsync(History.Of(successor));
+            }
+        }
+
+        followers.ForEach(follower => network.Heal(leader.Id, follower.Id));
+        Cluster.Bucket.RefusesWrites = false;
+    }
+
+    private void RecordApplied(in NodeObservation leader)
+    {
+        if (!leader.Configuration.IsAwaitingRestore && leader.Log.TermAt(leader.LastApplied) == leader.Term)
+        {
+            _applied.Add((Cluster.Now, History.Of(leader), leader.LastApplied));
+        }
+    }
+
     private ArchiveStatus? LeadersStatus() =>
         service.Group.Leader is { } leader ? _processes[leader.Id].Archiver?.Describe() : null;
 
@@ -231,11 +278,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
                 Cluster.Report($"a group that waits for its restore has accepted a command; {service.Name}");
             }
 
-            if (!leader.Configuration.IsAwaitingRestore && leader.Log.TermAt(leader.LastApplied) == leader.Term)
-            {
-                _applied.Add((Cluster.Now, History.Of(leader), leader.LastApplied));
-            }
-
+            RecordApplied(leader);
             if (round % 5 == 0 && !_hasDeletedObject)
             {
                 if (Cluster.Bucket.Damaged.Count == 0 && !HasHadCopy && LeadersStatus()?.Loss is { } loss)
@@ -286,6 +329,12 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         {
             await Cluster.UntilAsync(IsWaiting);
             Cluster.Coverage.Count("group waited", service.Name);
+            if (_predecessor is { } lost)
+            {
+                // A late retry of the request that opened the lost group must leave this one waiting.
+                Cluster.Spawn(() => Cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(new OpenGroup(lost))));
+            }
+
             await Cluster.DelayAsync(OperatorDelay);
             await Cluster.UntilAsync(() => !service.IsRewinding || !IsWaiting(), 10 * OperatorDelay);
             if (IsWaiting() && !_isRestoringLoss)

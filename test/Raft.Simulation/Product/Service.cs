@@ -128,6 +128,9 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     /// <summary>Describes what the clients still wait for after the last write; null if nothing.</summary>
     public virtual string? FindUnfinished() => null;
 
+    /// <summary>Provokes what the workload hardly reaches, once the faults have ended and the clients have stopped.</summary>
+    public virtual Task CheckRareCallsAsync() => Task.CompletedTask;
+
     /// <summary>Makes a call unless the operator keeps the clients away, and returns whether it succeeded.</summary>
     public async Task<bool> TryCallAsync(Func<Task> call) => !IsClosed && await CountAsync(call());
 

@@ -22,7 +22,7 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
     /// <summary>The keys of the objects that it has ever truncated.</summary>
     public HashSet<string> Damaged { get; } = [];
 
-    /// <summary>Whether every upload fails without arriving, as with a read-only credential. Only scripts set this.</summary>
+    /// <summary>Whether every upload fails without arriving, as with a read-only credential.</summary>
     public bool RefusesWrites { get; set; }
 
     public static async Task FailAsync(StepRun run)
