@@ -6,7 +6,7 @@ namespace Raft.Commands;
 /// </summary>
 internal static class Hedging
 {
-    public const string Remedy = "Name a running server with --url or RAFT_URL";
+    public const string Remedy = "Name a running server with --url or RAFT_URL, which also take several";
 
     /// <summary>How long a server is the only one that is asked.</summary>
     public static readonly TimeSpan Delay = TimeSpan.FromSeconds(2);
