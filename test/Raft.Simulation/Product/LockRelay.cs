@@ -46,6 +46,11 @@ internal sealed class LockRelay(LockService service, CoordinationClient first, I
         var releasedAt = Cluster.Now;
         await Task.WhenAll(waits);
 
+        if (grants.DistinctBy(static grant => grant.Token).Count() < grants.Count)
+        {
+            Cluster.Report($"two waiters have got one grant; {name}");
+        }
+
         var order = grants.OrderBy(static grant => grant.Token).Select(static grant => grant.Claim);
         if (!queue.Intersect(order).SequenceEqual(order.Intersect(queue)) && !service.Rewinds.Exists(one => one.End >= start))
         {

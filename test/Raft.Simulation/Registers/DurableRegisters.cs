@@ -27,6 +27,8 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     private EntityLog Entities => machine.Entities!.Log;
 
+    private bool HasUncommittedRows => !machine.Entities!.Store.Committed.Equals(machine.Entities.Store.Rows);
+
     public ReadOnlyMemory<byte> Open(string directory)
     {
         var commit = disk.Open();
@@ -227,6 +229,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         private readonly List<byte[]> _blocks = [];
         private readonly IStateMachineRestore _entities = owner.Entities.BeginRestore();
         private bool _hasEntities;
+        private bool _isComplete;
 
         public void Add(ReadOnlyMemory<byte> block)
         {
@@ -248,6 +251,8 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
         public void Complete()
         {
+            _isComplete = true;
+
             // A manual restore has only registers and locks. It keeps the entities, whose model knows no rewinds.
             if (_hasEntities)
             {
@@ -262,6 +267,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         public void Dispose()
         {
             _entities.Dispose();
+            owner.Require(_isComplete || !owner.HasUncommittedRows, "an aborted restore has left rows of entities behind");
             owner._isRestoring = false;
         }
     }
