@@ -417,7 +417,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
             "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n")
             with { Needs = "ledger" },
-        ForProduct("liveness: a new leader restarts a timer", "StateMachine/Proposing/TimedCommands.cs",
+        ForProduct("liveness: a restart of all servers restarts a timer", "StateMachine/Proposing/TimedCommands.cs",
             ": replica.Settings.LogTimeInterval);", ": TimeSpan.FromMilliseconds(due - state.Sessions.Time));")
             with { Needs = "ledger" },
         ForProduct("integrity: a minority outvotes a replica", "StateMachine/Verifying/CheckRules.cs",

@@ -145,7 +145,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await availability.CheckBlockedServerAsync();
         if (Services is [LedgerService ledger])
         {
-            await CheckTimerAsync(ledger);
+            await CheckTimerAsync(ledger, bound);
             await CheckIdleClientAsync(ledger, bound);
         }
 
@@ -245,15 +245,29 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         }
     }
 
-    /// <summary>Checks that a timer in an idle group never fires early, and that leader changes delay it only briefly.</summary>
-    private async Task CheckTimerAsync(LedgerService ledger)
+    /// <summary>Checks that a timer in an idle group never fires early, and that a new leader delays it only briefly.</summary>
+    private async Task CheckTimerAsync(LedgerService ledger, TimeSpan bound)
     {
         await RequireAsync(ProgressTime, _ => ledger.HasTimer ? "a timer has not fired" : null);
         var dueAt = cluster.Now + Ledger.TimerDelay;
         await LedgerService.AppendAsync(ledger.Admin, ledger.Keys[0]);
         var deadline = cluster.Now + Ledger.TimerDelay + (2 * DelayPerLeaderChange);
         await cluster.DelayAsync(_random.Between(Ledger.TimerDelay / 4, Ledger.TimerDelay));
-        await cluster.TryAsync(ledger.Admin.RequestAsync<IRaftReply>(new TransferLeadership(default)));
+        if (SeededRandom.Stream(cluster.World.Seed, "timer restart").Chance(0.3))
+        {
+            // No server then knows how long ago the last entry was written.
+            var killedAt = cluster.Now;
+            var processes = ledger.Group.Voters.ConvertAll(voter => ledger.ProcessOf(voter.Id));
+            processes.ForEach(static process => process.Kill());
+            processes.ForEach(static process => process.StartProcess());
+            await RequireAsync(bound, FindUnhealthy);
+            deadline += cluster.Now - killedAt;
+        }
+        else
+        {
+            await cluster.TryAsync(ledger.Admin.RequestAsync<IRaftReply>(new TransferLeadership(default)));
+        }
+
         await RequireAsync(deadline - cluster.Now, _ => ledger.HasTimer ? "a timer is late" : null);
         if (cluster.Now < dueAt)
         {

@@ -203,15 +203,18 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
         var network = service.Hosts.Network;
         var followers = service.Group.Voters.FindAll(voter => voter != leader);
+        List<(ServerId From, ServerId To)> links =
+            [.. followers.SelectMany(follower => new[] { (leader.Id, follower.Id), (follower.Id, leader.Id) })];
         Cluster.Bucket.RefusesWrites = true;
-        foreach (var follower in followers)
-        {
-            network.Cut(leader.Id, follower.Id);
-            network.NodeOf(follower.Server.Incarnation!).Tell(new PeerUnreachable(leader.Server.Address, PeerWatch.Attempts - 1));
-        }
+        links.ForEach(link => network.Cut(link.From, link.To));
 
+        // A heartbeat that is still on its way would cancel the hint.
+        await Cluster.DelayAsync(TimeSpan.FromMilliseconds(20));
+        var hint = new PeerUnreachable(leader.Server.Address, PeerWatch.Attempts - 1);
+        followers.ForEach(follower => network.NodeOf(follower.Server.Incarnation!).Tell(hint));
         while (leader.Node?.Role == RaftRole.Leader)
         {
+            network.NodeOf(leader.Server.Incarnation!).Tell(new WakeArchiver());
             await Cluster.DelayAsync(TimeSpan.FromMilliseconds(20));
             if (service.Group.Leader?.Node is { } successor && successor.Term > deposed.Term)
             {
@@ -221,7 +224,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             }
         }
 
-        followers.ForEach(follower => network.Heal(leader.Id, follower.Id));
+        links.ForEach(link => network.Heal(link.From, link.To));
         Cluster.Bucket.RefusesWrites = false;
     }
 
