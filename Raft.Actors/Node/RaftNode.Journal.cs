@@ -94,7 +94,11 @@ internal sealed partial class RaftNode
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
         ReportJournalFailure($"the journal cannot be read: {reason.Message}", JournalDamage.IsCauseOf(reason));
-        _logger.Error(reason, "{Server} failed to read its journal and cannot participate in the group", PersistenceId);
+        _logger.Error(
+            reason,
+            "{Server} failed to read its journal and cannot participate in the group. If a newer release wrote it, run that "
+            + "release; otherwise, see docs/operations/lost-servers.md, Corrupt journal or lost disk",
+            PersistenceId);
     }
 
     private void ReportJournalFailure(string reason, bool isDamaged = false)

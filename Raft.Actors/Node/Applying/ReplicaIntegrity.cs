@@ -116,7 +116,10 @@ internal sealed class ReplicaIntegrity(NodeState state, NodeOutput output, Integ
         NotChecked = ExplainNoChecks(),
         Problem = IsolationReason
             ?? ReplayProblem
-            ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
+            ?? (Damage is { } damage
+                ? $"its state is damaged, and no other server has taken over: {damage.TrimEnd('.')}. Start the other servers; "
+                    + "if all are damaged, restore a backup"
+                : null)
             ?? StorageDamage
             ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null)
             ?? _failedChecks.Select(static check => DescribeFailure(check.Key, check.Value)).FirstOrDefault(),
