@@ -13,10 +13,10 @@ internal static class ClientCommands
     [
         // Writes one of the registers a to y. Use each value once per file. "in s 2 from 1 after 1" sends command 2 of the
         // session s, with 1 as the lowest pending sequence number, and 1 as its predecessor.
-        new("propose SERVER REGISTER=VALUE [in SESSION NUMBER [from NUMBER]] [as NAME]", Propose),
+        new("propose SERVER REGISTER=VALUE [in SESSION NUMBER [from NUMBER] [after NUMBER]] [as NAME]", Propose),
 
         // Sends a command that makes every state machine throw.
-        new("poison SERVER [in SESSION NUMBER] [as NAME]", static (world, tokens) =>
+        new("poison SERVER [in SESSION NUMBER [from NUMBER] [after NUMBER]] [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             var session = tokens.TakeIf("in") ? TakeSession(world, tokens) : null;
