@@ -262,7 +262,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
         if (Attempts > 0)
         {
             return RunningUntil > TimeSpan.Zero
-                ? "the query was still running or queued; see the server's log, and pass a longer timeout"
+                ? "the query was still running or queued; pass a longer timeout, unless 'raftctl status' says that its "
+                    + "handler hangs"
                 : "no server responded";
         }
 
