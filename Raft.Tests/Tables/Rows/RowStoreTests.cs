@@ -84,6 +84,58 @@ public sealed class RowStoreTests
         static bool AreEqual(StoredRow one, StoredRow other) => one.Bytes.Span.SequenceEqual(other.Bytes.Span);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Searches_in_a_view_match_a_sorted_set_while_newer_rows_come_and_go(int seed)
+    {
+        var random = new Random(seed);
+        var store = new MemoryRowStore();
+        SortedSet<int> model = [.. Enumerable.Range(0, 20).Select(_ => random.Next(1000))];
+        model.Select(RowOf).ToList().ForEach(store.Append);
+        using var view = store.TakeView();
+        for (var i = 0; i < 20_000; i++)
+        {
+            var changed = random.Next(1000);
+            _ = random.Next(10) < (i / 2000 % 2 == 0 ? 9 : 1) ? store.Put(RowOf(changed)) : store.Delete(KeyOf(changed));
+
+            var key = random.Next(1000);
+            var mode = (SeekMode)random.Next(4);
+            var expected = mode switch
+            {
+                SeekMode.At => model.Where(number => number == key),
+                SeekMode.AtOrAfter => model.Where(number => number >= key),
+                SeekMode.After => model.Where(number => number > key),
+                _ => model.Reverse().Where(number => number < key),
+            };
+            Assert.Equal(expected.DefaultIfEmpty(-1).First(), view.Seek(KeyOf(key), mode) is { } row ? NumberOf(row) : -1);
+        }
+    }
+
+    /// <summary>
+    /// A scan of a local index searches once for each row, while the backfill adds as many. A damaged key shows each visit.
+    /// </summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void View_crosses_newer_rows_only_once(bool isDescending)
+    {
+        var store = new MemoryRowStore();
+        store.Put(RowOf(0));
+        store.Put(RowOf(1000));
+        using var view = store.TakeView();
+        Enumerable.Range(1, 999).Select(RowOf).ToList().ForEach(row => store.Put(row));
+        var (mode, end) = isDescending ? (SeekMode.Before, 0) : (SeekMode.After, 1000);
+        Assert.Equal(end, NumberOf(view.Seek(KeyOf(1000 - end), mode)!.Value));
+
+        MemoryMarshal.AsMemory(StoreMemory.RowsOf(store)[500].Key).Span[^1] ^= 1;
+
+        Assert.Throws<StateDamagedException>(() => store.Seek(KeyOf(500), SeekMode.At));
+        Assert.All(
+            Enumerable.Range(isDescending ? 700 : 0, 300),
+            key => Assert.Equal(end, NumberOf(view.Seek(KeyOf(key), mode)!.Value)));
+    }
+
     [Fact]
     public void Disposed_view_throws_instead_of_showing_later_changes()
     {

@@ -5,9 +5,6 @@ namespace Raft.Tables.Rows;
 /// <param name="below">The rows before the writes. If there are tombstones, these rows must not change.</param>
 internal sealed class RowOverlay(RowTree writes, IRowReader below) : IRowReader
 {
-    // Stepping over this many tombstones is cheaper than remembering them.
-    private const int MaxSteps = 2;
-
     // A handler that keeps removing the first row would otherwise step over all its earlier tombstones each time.
     private TombstoneRuns? _runs;
 
@@ -24,35 +21,14 @@ internal sealed class RowOverlay(RowTree writes, IRowReader below) : IRowReader
 
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
     {
-        var written = writes.Seek(key, mode);
         if (mode == SeekMode.At)
         {
+            var written = writes.Seek(key, mode);
             return written is { IsTombstone: true } ? null : written ?? below.Seek(key, mode);
         }
 
-        var onward = mode == SeekMode.Before ? SeekMode.Before : SeekMode.After;
-        var stored = below.Seek(key, mode);
-        TombstoneRun? crossed = null;
-        for (var steps = 0; written is { IsTombstone: true } tombstone && !IsNearer(stored, tombstone, mode); steps++)
-        {
-            var last = tombstone.Key;
-            if (steps >= MaxSteps)
-            {
-                _runs ??= new TombstoneRuns();
-                crossed = _runs.Take(tombstone.Key).Join(crossed);
-                last = mode == SeekMode.Before ? crossed.Value.Low : crossed.Value.High;
-            }
-
-            stored = below.Seek(last.Span, onward);
-            written = writes.Seek(last.Span, onward);
-        }
-
-        if (crossed is { } run)
-        {
-            _runs!.Add(run);
-        }
-
-        return written is { } write && !IsNearer(stored, write, mode) ? write : stored;
+        var row = SeekAny(key, mode);
+        return row is { IsTombstone: true } deleted ? (_runs ??= new TombstoneRuns()).Cross(deleted, mode, SeekAny) : row;
     }
 
     /// <summary>Returns whether a search finds a lower layer's row before an upper layer's, which wins a tie.</summary>
@@ -60,5 +36,11 @@ internal sealed class RowOverlay(RowTree writes, IRowReader below) : IRowReader
     {
         var order = stored?.KeySpan.SequenceCompareTo(written.KeySpan);
         return mode == SeekMode.Before ? order > 0 : order < 0;
+    }
+
+    private StoredRow? SeekAny(ReadOnlySpan<byte> key, SeekMode mode)
+    {
+        var stored = below.Seek(key, mode);
+        return writes.Seek(key, mode) is { } write && !IsNearer(stored, write, mode) ? write : stored;
     }
 }

@@ -30,6 +30,9 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
 
     // A handler may keep a closed view, which must not keep a store in memory that has since been replaced.
     private volatile Source? _source = new(current, unpack);
+
+    // While a backfill stores an index, a scan of its local entries would otherwise cross all new ones again for each row.
+    private TombstoneRuns? _newerRows;
     private volatile bool _hasExpired;
     private long _undoBytes;
 
@@ -62,19 +65,23 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
 
     public StoredRow? Seek(ReadOnlySpan<byte> key, SeekMode mode)
     {
-        // Each row that is newer than the view is a step of its own, so that the store's writer never waits for many.
         var row = SeekAny(key, mode);
-        while (row is { IsTombstone: true } newer)
+        if (row is not { IsTombstone: true } newer)
         {
-            if (mode == SeekMode.At)
-            {
-                return null;
-            }
-
-            row = SeekAny(newer.KeySpan, mode == SeekMode.Before ? SeekMode.Before : SeekMode.After);
+            return row;
         }
 
-        return row;
+        if (mode == SeekMode.At)
+        {
+            return null;
+        }
+
+        // Only other readers wait for this lock. The store's writer waits for one step at most.
+        var runs = LazyInitializer.EnsureInitialized(ref _newerRows, static () => new TombstoneRuns());
+        lock (runs)
+        {
+            return runs.Cross(newer, mode, SeekAny);
+        }
     }
 
     public IEnumerable<StoredRow> Read() => Read(KeyRange.All, verifies: false);
@@ -94,6 +101,7 @@ internal sealed class StoreView(RowTree current, Lock storeLock, Func<StoredRow,
     {
         _undo = null;
         _source = null;
+        _newerRows = null;
     }
 
     /// <summary>Frees the undo log, after which reading fails. Any thread may call it.</summary>

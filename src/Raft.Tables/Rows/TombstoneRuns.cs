@@ -1,27 +1,42 @@
 namespace Raft.Tables.Rows;
 
-/// <summary>The keys of two tombstones between which a <see cref="RowOverlay"/> has no row.</summary>
-internal readonly record struct TombstoneRun(ReadOnlyMemory<byte> Low, ReadOnlyMemory<byte> High)
-{
-    /// <summary>Returns the run that covers this one and an adjacent one.</summary>
-    public TombstoneRun Join(TombstoneRun? adjacent) => adjacent switch
-    {
-        null => this,
-        { } lower when lower.Low.Span.SequenceCompareTo(Low.Span) < 0 => new(lower.Low, High),
-        { } higher => new(Low, higher.High),
-    };
-}
-
-/// <summary>The disjoint runs of tombstones that searches have crossed, so that the next one crosses each in one step.</summary>
+/// <summary>The runs of tombstones that searches have crossed, so that the next one crosses each in one step.</summary>
 internal sealed class TombstoneRuns
 {
+    // Stepping over this many tombstones is cheaper than remembering them.
+    private const int MaxSteps = 2;
+
     // Each run is a row, with its low end as the key and its high end as the value.
     private readonly RowTree _runs = new();
 
-    public void Add(TombstoneRun run) => _runs.Put(StoredRow.Of(run.Low.Span, run.High.Span));
+    /// <summary>Continues a search that has found a tombstone, up to the next row; null if there is none.</summary>
+    /// <param name="tombstone">The tombstone.</param>
+    /// <param name="mode">The search's mode, which must have a direction.</param>
+    /// <param name="seekAny">Finds the nearest row or tombstone.</param>
+    public StoredRow? Cross(StoredRow tombstone, SeekMode mode, Func<ReadOnlySpan<byte>, SeekMode, StoredRow?> seekAny)
+    {
+        var onward = mode == SeekMode.Before ? SeekMode.Before : SeekMode.After;
+        StoredRow? row = tombstone;
+        TombstoneRun? crossed = null;
+        for (var steps = 0; row is { IsTombstone: true, Key: var last }; steps++)
+        {
+            if (steps >= MaxSteps)
+            {
+                var next = Remove(last.Span) ?? new TombstoneRun(last, last);
+                crossed = crossed?.Join(next) ?? next;
+                last = mode == SeekMode.Before ? next.Low : next.High;
+            }
 
-    /// <summary>Removes and returns the run of a tombstone, which may consist of that tombstone alone.</summary>
-    public TombstoneRun Take(ReadOnlyMemory<byte> tombstone) => Remove(tombstone.Span) ?? new(tombstone, tombstone);
+            row = seekAny(last.Span, onward);
+        }
+
+        if (crossed is { } run)
+        {
+            Add(run);
+        }
+
+        return row;
+    }
 
     /// <summary>Excludes a key that is about to get a row.</summary>
     public void SplitAt(ReadOnlySpan<byte> key, IRowReader writes)
@@ -42,6 +57,8 @@ internal sealed class TombstoneRuns
         }
     }
 
+    private void Add(TombstoneRun run) => _runs.Put(StoredRow.Of(run.Low.Span, run.High.Span));
+
     private TombstoneRun? Remove(ReadOnlySpan<byte> key)
     {
         var nearest = _runs.Seek(key, SeekMode.At) ?? _runs.Seek(key, SeekMode.Before);
@@ -52,5 +69,14 @@ internal sealed class TombstoneRuns
 
         _runs.Delete(run.KeySpan);
         return new TombstoneRun(run.Key, run.Value);
+    }
+
+    /// <summary>The keys of two tombstones between which there is no row.</summary>
+    private readonly record struct TombstoneRun(ReadOnlyMemory<byte> Low, ReadOnlyMemory<byte> High)
+    {
+        /// <summary>Returns the run that covers this one and another, with no row between them.</summary>
+        public TombstoneRun Join(TombstoneRun other) => new(
+            Low.Span.SequenceCompareTo(other.Low.Span) < 0 ? Low : other.Low,
+            High.Span.SequenceCompareTo(other.High.Span) > 0 ? High : other.High);
     }
 }
