@@ -196,8 +196,15 @@ public sealed class LastWriteTests
             await WaitAsync(async () => await server.GetServer(Diary).Ask(new GetStatus()) is RaftStatus);
         }
 
-        var statuses = await Task.WhenAll(cluster.Servers.Select(StatusOfAsync));
-        return Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
+        // A restarted group may be between two leaders.
+        var leader = -1;
+        await WaitAsync(async () =>
+        {
+            var statuses = await Task.WhenAll(cluster.Servers.Select(StatusOfAsync));
+            leader = Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
+            return leader >= 0;
+        });
+        return leader;
     }
 
     private static async Task StopFollowersAsync(ArchivingCluster cluster, RaftRuntime leader)
