@@ -32,10 +32,11 @@ internal sealed record RaftHealthCheck(
     {
         var server = new ServerHealth(runtime.ActorSystem, group);
         var timeout = runtime.Builder.HealthOptions.Timeout;
-        return await server.IsExcusedUntilBootstrapAsync(timeout, cancellationToken)
-            ? HealthCheckResult.Degraded($"group '{group}' serves no requests until the deploy has reached all its servers")
-            : null;
+        return await server.IsExcusedUntilBootstrapAsync(timeout, cancellationToken) ? PendingBootstrap(group) : null;
     }
+
+    private static HealthCheckResult PendingBootstrap(string group) =>
+        HealthCheckResult.Degraded($"group '{group}' serves no requests until the deploy has reached all its servers");
 
     private static RaftHealthCheck CreateServerCheck(string group, HealthCheckKind kind, RaftHealthOptions options)
     {
@@ -43,13 +44,14 @@ internal sealed record RaftHealthCheck(
         var failure = kind is HealthCheckKind.Live or HealthCheckKind.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
         return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
         {
-            if (kind == HealthCheckKind.Ready
-                && await FindPendingBootstrapAsync(runtime, group, cancellationToken) is { } pending)
+            var (problem, isExcused) = kind == HealthCheckKind.Ready && !runtime.IsClientOnly
+                ? await new ServerHealth(runtime.ActorSystem, group).CheckReadinessAsync(options.Timeout, cancellationToken)
+                : (await FindProblemAsync(runtime, group, kind, options.Timeout, cancellationToken), false);
+            if (isExcused)
             {
-                return pending;
+                return PendingBootstrap(group);
             }
 
-            var problem = await FindProblemAsync(runtime, group, kind, options.Timeout, cancellationToken);
             var advice = ProcessHealth.Of(runtime.ActorSystem).Advice.GetValueOrDefault(kind);
             return problem is null ? HealthCheckResult.Healthy(advice) : new HealthCheckResult(failure, problem);
         })

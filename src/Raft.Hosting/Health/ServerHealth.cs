@@ -60,13 +60,19 @@ internal sealed class ServerHealth(ActorSystem system, string group)
             : null;
 
         async Task<string?> CheckStatusAsync(Func<RaftStatus, string?> rule) =>
-            await AskStatusAsync(timeout, cancellationToken) switch
-            {
-                RaftStatus status => rule(status),
-                RaftFailure failure => failure.Message,
-                null => $"the node did not respond within {timeout.TotalSeconds:0} s",
-                var other => $"the node responded with {other.GetType().Name} instead of a status",
-            };
+            Evaluate(await AskStatusAsync(timeout, cancellationToken), rule, timeout);
+    }
+
+    /// <summary>
+    /// Runs the readiness check, and returns whether it passes only because of <c>raft.ready-before-bootstrap</c>. Both
+    /// results come from one status: a node that finishes its recovery between two would look as if its group served.
+    /// </summary>
+    public async Task<(string? Problem, bool IsExcused)> CheckReadinessAsync(
+        TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var response = await AskStatusAsync(timeout, cancellationToken);
+        var problem = Evaluate(response, FindReadinessProblem, timeout);
+        return (problem, problem is null && response is RaftStatus status && IsExcusedUntilBootstrap(status));
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
@@ -94,9 +100,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
 
     /// <summary>Returns whether the server is ready only because <c>raft.ready-before-bootstrap</c> says so.</summary>
     public async Task<bool> IsExcusedUntilBootstrapAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        Process is { IsReadyBeforeBootstrap: true, IsStopping: false }
-        && await AskStatusAsync(timeout, cancellationToken) is RaftStatus status
-        && IsExcusedUntilBootstrap(status);
+        Process.IsReadyBeforeBootstrap && (await CheckReadinessAsync(timeout, cancellationToken)).IsExcused;
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -120,6 +124,14 @@ internal sealed class ServerHealth(ActorSystem system, string group)
         var disk = new DriveInfo(Path.GetFullPath(_storage.Value.Directory));
         return (disk.AvailableFreeSpace, disk.TotalSize);
     }
+
+    private static string? Evaluate(object? response, Func<RaftStatus, string?> rule, TimeSpan timeout) => response switch
+    {
+        RaftStatus status => rule(status),
+        RaftFailure failure => failure.Message,
+        null => $"the node did not respond within {timeout.TotalSeconds:0} s",
+        var other => $"the node responded with {other.GetType().Name} instead of a status",
+    };
 
     private bool IsExcusedUntilBootstrap(RaftStatus status) =>
         Process.IsReadyBeforeBootstrap && (HealthRules.IsBeforeFirstLeader(status) || status.Configuration.IsAwaitingRestore);
