@@ -53,6 +53,23 @@ public sealed class LostFilesTests
         await cluster.WaitForProblemAsync(HealthCheckKind.Ready, "state was deleted or moved");
     }
 
+    [UnixFact(SkipReason.DamagesOpenSegment)]
+    public async Task Server_that_lost_an_old_segment_says_so()
+    {
+        using var directory = new TemporaryDirectory();
+        var settings = SettingsOf(directory, "files") + "\nstorage.segment-size = 64KiB";
+        await using var cluster = new ArchivingCluster { Settings = settings }.Start();
+        await cluster.WriteAsync(new string('a', 80_000));
+        await cluster.WriteAsync("b");
+        var segments = Directory.GetFiles(directory["data"], "*.seg", SearchOption.AllDirectories);
+        Assert.True(segments.Length > 1, "the journal has only one segment");
+        var oldest = segments.Min(StringComparer.Ordinal)!;
+
+        File.Delete(oldest);
+
+        await cluster.WaitForProblemAsync(HealthCheckKind.Ready, $"{Path.GetFileName(oldest)} was deleted or moved");
+    }
+
     [Fact]
     public async Task Server_that_lost_its_format_marker_says_so()
     {

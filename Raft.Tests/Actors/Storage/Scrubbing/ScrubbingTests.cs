@@ -30,11 +30,12 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _directory.Dispose();
 
+    // A deleted segment is not repaired: within a second, it takes the server out of its group (LostFilesTests).
     [UnixTheory(SkipReason.DamagesOpenSegment)]
     [Trait("Category", LongTest.Category)]
     [InlineData("first segment", "flip", false)]
     [InlineData("first segment", "header", false)]
-    [InlineData("first segment", "delete", true)]
+    [InlineData("first segment", "truncate", true)]
     [InlineData("last segment", "flip", false)]
     [InlineData("last segment", "truncate", false)]
     [InlineData("last segment", "flip", true)]
