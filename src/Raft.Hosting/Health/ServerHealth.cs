@@ -41,7 +41,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
         return kind switch
         {
             HealthCheckKind.Live => await CheckLivenessAsync(),
-            HealthCheckKind.Ready => await CheckStatusAsync(FindReadinessProblem),
+            HealthCheckKind.Ready => (await CheckReadinessAsync(timeout, cancellationToken)).Problem,
             HealthCheckKind.Disk => FindDiskProblem() ?? await FindNextStartProblemAsync(timeout, cancellationToken),
             HealthCheckKind.Replication => await CheckStatusAsync(HealthRules.FindReplicationProblem),
             HealthCheckKind.Snapshots => await CheckStatusAsync(FindSnapshotProblem),
