@@ -197,14 +197,10 @@ public sealed class LastWriteTests
         }
 
         // A restarted group may be between two leaders.
-        var leader = -1;
-        await WaitAsync(async () =>
-        {
-            var statuses = await Task.WhenAll(cluster.Servers.Select(StatusOfAsync));
-            leader = Array.FindIndex(statuses, static status => status.Role == RaftRole.Leader);
-            return leader >= 0;
-        });
-        return leader;
+        return await Poll.ReadUntilAsync(
+            async () => Array.FindIndex(
+                await Task.WhenAll(cluster.Servers.Select(StatusOfAsync)), static status => status.Role == RaftRole.Leader),
+            static leader => leader >= 0);
     }
 
     private static async Task StopFollowersAsync(ArchivingCluster cluster, RaftRuntime leader)

@@ -30,7 +30,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    // A deleted segment is not repaired: within a second, it takes the server out of its group (LostFilesTests).
+    // Deleting a segment would race the check for lost files, which takes the server out of its group (LostFilesTests).
     [UnixTheory(SkipReason.DamagesOpenSegment)]
     [Trait("Category", LongTest.Category)]
     [InlineData("first segment", "flip", false)]
