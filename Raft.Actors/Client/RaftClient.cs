@@ -8,7 +8,6 @@ using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.Peers;
-using Raft.Settings;
 
 namespace Raft;
 

@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Transport;
 using Raft.Actors.Transport.Peers;
-using Raft.Settings;
 
 namespace Raft.Actors.Discovery;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Transport.Peers;
-using Raft.Settings;
 
 namespace Raft.Actors.Discovery;
 

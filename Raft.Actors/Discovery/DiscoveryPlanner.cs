@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Actors.Discovery;
 
 /// <summary>

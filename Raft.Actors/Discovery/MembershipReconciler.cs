@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Actors.Discovery;
 
 /// <summary>On the leader, reconciles the configuration with the discovered servers, one change at a time.</summary>

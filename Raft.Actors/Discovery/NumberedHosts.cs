@@ -5,7 +5,6 @@ using System.Runtime.CompilerServices;
 using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Transport.Peers;
-using Raft.Settings;
 
 namespace Raft.Actors.Discovery;
 

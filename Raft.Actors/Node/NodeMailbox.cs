@@ -5,7 +5,6 @@ using Akka.Dispatch.MessageQueues;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 
 namespace Raft.Actors.Node;
 

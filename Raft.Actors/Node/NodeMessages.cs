@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Actors.Node;
 
 /// <summary>Notifies the supervisor that the node has recovered from its journal and accepts messages.</summary>

@@ -8,7 +8,6 @@ using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Actors.Node;
 

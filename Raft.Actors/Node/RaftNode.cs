@@ -18,7 +18,6 @@ using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Segments;
-using Raft.Settings;
 
 namespace Raft.Actors.Node;
 

@@ -12,7 +12,6 @@ using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Watching;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 
 namespace Raft.Actors.Node;
 

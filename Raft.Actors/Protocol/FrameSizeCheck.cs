@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Actors.Common;
-using Raft.Settings;
 
 namespace Raft.Actors.Protocol;
 

@@ -3,7 +3,6 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Actors.Replication;
 

@@ -4,7 +4,6 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Actors.Replication;
 

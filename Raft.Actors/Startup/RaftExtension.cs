@@ -16,7 +16,6 @@ using Raft.Actors.Transport;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
 using Raft.Actors.Transport.Tls;
-using Raft.Settings;
 
 namespace Raft;
 

@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Transport;
-using Raft.Settings;
 
 namespace Raft;
 

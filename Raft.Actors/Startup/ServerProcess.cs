@@ -7,7 +7,6 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;
-using Raft.Settings;
 
 namespace Raft.Actors.Startup;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Common.Telemetry;
-using Raft.Settings;
 
 namespace Raft.Actors.Startup;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.Storage.Chunks;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

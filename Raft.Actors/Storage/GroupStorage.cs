@@ -1,5 +1,4 @@
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

@@ -1,6 +1,5 @@
 using Akka.Actor.Setup;
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

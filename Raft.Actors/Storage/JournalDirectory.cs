@@ -1,6 +1,5 @@
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage;
 

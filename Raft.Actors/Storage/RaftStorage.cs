@@ -4,7 +4,6 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 
 namespace Raft;
 

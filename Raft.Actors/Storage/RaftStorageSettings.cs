@@ -1,6 +1,6 @@
 using Akka.Configuration;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Specifies where journals and snapshots are stored.</summary>
 internal enum StorageProvider : byte

@@ -2,7 +2,6 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Sockets;
-using Raft.Settings;
 
 namespace Raft;
 

@@ -3,7 +3,6 @@ using System.Text;
 using Akka.Configuration;
 using Raft.Commands.Settings;
 using Raft.Host.Settings;
-using Raft.Settings;
 
 namespace Raft.Host.Commands;
 

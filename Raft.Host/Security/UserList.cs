@@ -7,7 +7,6 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Raft.Actors.Common;
 using Raft.Actors.Transport.Identity;
-using Raft.Settings;
 
 namespace Raft.Host.Security;
 

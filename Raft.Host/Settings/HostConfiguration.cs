@@ -2,8 +2,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Raft.Commands.Settings;
 using Raft.Hosting;
-using Raft.Settings;
-using static Raft.Settings.HoconText;
+using static Raft.HoconText;
 
 namespace Raft.Host.Settings;
 

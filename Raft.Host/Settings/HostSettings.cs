@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Raft.Actors.Transport.Identity;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Security;
-using Raft.Settings;
 
 namespace Raft.Host.Settings;
 

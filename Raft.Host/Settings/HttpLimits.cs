@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Host.Settings;
 
 /// <summary>The resource limits for HTTP clients, from the section <c>host.http</c> (see hocon/defaults.conf).</summary>

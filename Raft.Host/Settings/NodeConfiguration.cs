@@ -10,7 +10,6 @@ using Raft.Commands.Settings;
 using Raft.Host.Security;
 using Raft.Hosting;
 using Raft.Hosting.Dictionaries;
-using Raft.Settings;
 
 namespace Raft.Host.Settings;
 

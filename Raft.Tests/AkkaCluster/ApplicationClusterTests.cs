@@ -8,7 +8,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

@@ -7,7 +7,6 @@ using Akka.Configuration;
 using Raft.Actors.Common;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.FastPath;
-using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

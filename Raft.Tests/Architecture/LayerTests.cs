@@ -18,9 +18,6 @@ public sealed class LayerTests
         "Raft.Persistence", "Raft.TestKit",
     ];
 
-    // All of its types are internal. It stays, so that a program with this using directive compiles.
-    private const string SettingsNamespace = "Raft.Settings";
-
     public static TheoryData<string> Projects => [.. Libraries, "Raft.Commands", "Raft.Host", "Raft.Simulation", "Raft.Fuzz"];
 
     [Theory]
@@ -87,7 +84,7 @@ public sealed class LayerTests
 
         var mismatches = files
             .Where(file => SourceFiles.NamespaceOf(file.Lines) is { } name
-                && !PublicNamespaces.Append(SettingsNamespace).Contains(name)
+                && !PublicNamespaces.Contains(name)
                 && name != string.Join('.', [project, .. file.Path.Split('/')[..^1]]))
             .Select(static file => file.Path);
 

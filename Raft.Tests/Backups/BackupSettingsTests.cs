@@ -1,6 +1,5 @@
 using Raft.Backups;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.Tests.Backups.Stores;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

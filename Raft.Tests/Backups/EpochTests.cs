@@ -5,7 +5,6 @@ using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;

@@ -12,7 +12,6 @@ using Raft.Backups;
 using Raft.Backups.Stores;
 using Raft.Commands.Offline;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.TestKit;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;

@@ -9,7 +9,6 @@ using Raft.Host.Commands;
 using Raft.Host.Security;
 using Raft.Host.Settings;
 using Raft.Hosting;
-using Raft.Settings;
 
 namespace Raft.Tests.Documentation;
 

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Locks;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

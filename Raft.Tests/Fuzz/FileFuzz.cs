@@ -3,7 +3,6 @@ using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Backups;
 using Raft.Commands.Offline;
-using Raft.Settings;
 using Raft.Tests.Backups;
 using Raft.Tests.Infrastructure;
 

@@ -8,7 +8,6 @@ using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store.Sqlite;
-using Raft.Settings;
 using Raft.TestKit.World;
 using Raft.Tests.Backups;
 using Raft.Tests.Infrastructure;

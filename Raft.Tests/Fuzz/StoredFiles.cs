@@ -2,7 +2,6 @@ using System.Buffers;
 using Akka.Configuration;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

@@ -5,7 +5,6 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.Tests.Actors.Transport;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

@@ -6,7 +6,6 @@ using Raft.Backups;
 using Raft.Host.Settings;
 using Raft.Hosting;
 using Raft.Persistence.Client;
-using Raft.Settings;
 using Raft.Tests.Architecture;
 
 namespace Raft.Tests.Hosting;

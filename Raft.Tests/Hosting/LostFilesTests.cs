@@ -88,7 +88,7 @@ public sealed class LostFilesTests
         using var directory = new TemporaryDirectory();
         var (used, other) = (new string('a', 64), new string('b', 64));
         await File.WriteAllTextAsync(directory["keys"], used);
-        var setting = $"backup.encryption-key-file = {Raft.Settings.HoconText.Quote(directory["keys"])}";
+        var setting = $"backup.encryption-key-file = {HoconText.Quote(directory["keys"])}";
         await using var cluster = new ArchivingCluster { Settings = setting }.Start();
         ProcessHealth.Of(cluster.Runtime.ActorSystem).Limits = HealthLimits.Default with { FreeBytes = 0 };
 
@@ -135,7 +135,7 @@ public sealed class LostFilesTests
     }
 
     private static string SettingsOf(TemporaryDirectory directory, string provider) =>
-        $"storage {{ provider = {provider}, directory = {Raft.Settings.HoconText.Quote(directory["data"])} }}";
+        $"storage {{ provider = {provider}, directory = {HoconText.Quote(directory["data"])} }}";
 
     private static void Lose(TemporaryDirectory directory, string loss)
     {

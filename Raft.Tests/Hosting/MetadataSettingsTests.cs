@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.Tests.AspNetCore;
 using Raft.Tests.Infrastructure;
 

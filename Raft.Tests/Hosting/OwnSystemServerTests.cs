@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -3,7 +3,6 @@ using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Hosting;

@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Hosting;
 using Raft.Persistence.Client;
-using Raft.Settings;
 using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Hosting;

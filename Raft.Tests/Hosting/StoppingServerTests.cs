@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Akka.Configuration;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

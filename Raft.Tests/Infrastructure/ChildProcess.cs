@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Reflection;
-using Raft.Settings;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -6,7 +6,6 @@ using Raft.Actors.Node;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport;
-using Raft.Settings;
 using Raft.Tables;
 
 namespace Raft.Tests.Infrastructure;

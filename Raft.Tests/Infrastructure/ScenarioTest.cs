@@ -1,5 +1,4 @@
 using Akka.Persistence;
-using Raft.Settings;
 
 namespace Raft.Tests.Infrastructure;
 

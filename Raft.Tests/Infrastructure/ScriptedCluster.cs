@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Simulation.Faults;
 using Raft.Simulation.Product;
 using Raft.TestKit.Groups;

@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 
 namespace Raft.Tests.Packages;
 

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Persistence.Messages;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

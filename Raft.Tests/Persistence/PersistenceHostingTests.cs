@@ -9,7 +9,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
 using Raft.Persistence;
-using Raft.Settings;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Hosting;
 using Raft.Persistence;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using ShardedBank;
 

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Akka.Configuration;
 using Raft.Actors.Common.Dispatch;
 using Raft.Host.Settings;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

@@ -4,7 +4,6 @@ using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Collections.StateMachine;
-using Raft.Settings;
 
 namespace Raft.Tests.Processes;
 

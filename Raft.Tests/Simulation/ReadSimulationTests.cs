@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;

@@ -4,7 +4,6 @@ using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Config;
 using LinqToDB;
 using LinqToDB.Data;
-using Raft.Settings;
 
 namespace Raft.Tests.Sql;
 

@@ -14,7 +14,6 @@ using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Locks;
 using Raft.Messages;
-using Raft.Settings;
 
 namespace Raft.AspNetCore;
 

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Backups.Stores;
-using Raft.Settings;
 
 namespace Raft.Backups;
 

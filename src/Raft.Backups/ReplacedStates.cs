@@ -3,7 +3,6 @@ using Akka.Event;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Files;
 using Raft.Backups.Stores;
-using Raft.Settings;
 
 namespace Raft.Backups;
 

@@ -3,7 +3,6 @@ using System.Text.Json.Serialization;
 using Akka.Actor;
 using Raft.Actors.Common;
 using Raft.Messages;
-using Raft.Settings;
 
 namespace Raft.Commands;
 

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Configuration;
 using Raft.Commands.Offline;
 using Raft.Commands.Settings;
 using Raft.Messages;
-using Raft.Settings;
 
 namespace Raft.Commands;
 

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Configuration;
 using Raft.Actors.Storage;
 using Raft.Commands.Offline;
 using Raft.Commands.Settings;
-using Raft.Settings;
 
 namespace Raft.Commands;
 

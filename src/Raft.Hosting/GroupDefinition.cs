@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Hosting.Dictionaries;
-using Raft.Settings;
 
 namespace Raft.Hosting;
 

@@ -6,7 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting.Health;
-using Raft.Settings;
 
 namespace Raft.Hosting;
 

@@ -6,7 +6,6 @@ using Akka.Remote;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Transport;
-using Raft.Settings;
 
 namespace Raft.Hosting;
 

@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Akka.Event;
 using Raft.Backups;
 using Raft.Backups.Archiving;
-using Raft.Settings;
 
 namespace Raft.Hosting;
 

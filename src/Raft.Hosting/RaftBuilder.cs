@@ -6,7 +6,6 @@ using Raft.Backups.Stores;
 using Raft.Collections;
 using Raft.Hosting.Dictionaries;
 using Raft.Locks;
-using Raft.Settings;
 
 namespace Raft.Hosting;
 

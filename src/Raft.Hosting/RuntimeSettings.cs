@@ -4,8 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Startup;
 using Raft.Actors.Transport.Identity;
-using Raft.Settings;
-using static Raft.Settings.HoconText;
+using static Raft.HoconText;
 
 namespace Raft.Hosting;
 

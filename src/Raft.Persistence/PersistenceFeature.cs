@@ -8,7 +8,6 @@ using Raft.Hosting;
 using Raft.Persistence.Client;
 using Raft.Persistence.Inspection;
 using Raft.Persistence.Transfer;
-using Raft.Settings;
 
 namespace Raft.Persistence;
 

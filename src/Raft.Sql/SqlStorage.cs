@@ -2,7 +2,6 @@ using Akka.Actor.Setup;
 using Akka.Persistence.Sql.Config;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 using Raft.Sql.Postgres;
 using Raft.Sql.Sqlite;
 using Raft.Sql.Tables;

@@ -1,5 +1,4 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Settings;
 
 namespace Raft.Tables;
 

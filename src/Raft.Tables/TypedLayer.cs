@@ -1,6 +1,5 @@
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Settings;
 using Raft.Tables.Outbox;
 using Raft.Tables.Queries;
 using Raft.Tables.Rows;

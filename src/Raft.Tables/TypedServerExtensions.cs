@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 using Raft.Tables;
 using Raft.Tables.Client;
 

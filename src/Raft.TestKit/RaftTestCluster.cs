@@ -4,7 +4,6 @@ using Akka.Remote;
 using Akka.Remote.Transport;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
-using Raft.Settings;
 
 namespace Raft.TestKit;
 

@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine.Verifying;
 using Raft.Collections;
-using Raft.Settings;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;

@@ -1,5 +1,4 @@
 using MessagePack;
-using Raft.Settings;
 
 namespace Raft.Messages;
 

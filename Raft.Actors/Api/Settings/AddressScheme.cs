@@ -1,6 +1,6 @@
 using Akka.Configuration;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>The scheme of an actor system's address, such as <c>akka.tcp</c>. TLS and each transport adapter extend it.</summary>
 internal static class AddressScheme

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Admission control settings (<c>raft.admission</c>): limits on the requests that a leader accepts.</summary>
 /// <remarks>

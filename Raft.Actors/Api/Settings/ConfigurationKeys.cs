@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>A configuration key that matches no known setting.</summary>
 /// <param name="Key">The unknown key, such as <c>raft.hartbeat-timeout</c>.</param>

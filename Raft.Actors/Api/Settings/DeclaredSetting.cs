@@ -4,7 +4,7 @@ using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>One setting: the path, type and range that follow from a property and its <see cref="SettingAttribute"/>.</summary>
 internal sealed class DeclaredSetting

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Validates a setting that names a directory.</summary>
 internal static class DirectorySetting

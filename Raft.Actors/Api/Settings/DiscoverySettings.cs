@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Specifies how the leader adds a newly discovered server that has no Raft state yet.</summary>
 internal enum JoinPolicy : byte

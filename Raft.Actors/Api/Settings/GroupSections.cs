@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Reads <c>raft.groups</c>, which configures a process that hosts several groups. Each subsection is named after a group and

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Formats values for HOCON.</summary>
 internal static class HoconText

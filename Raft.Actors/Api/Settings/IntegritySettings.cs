@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/operations/state-faults.md.

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Rewrites an IP address as the transport advertises it. Akka.Remote compares addresses as text, and drops a message for

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Settings for persisting the Raft log (<c>raft.journal</c>; dissertation 3.8).</summary>
 /// <remarks>Instances are immutable.</remarks>

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Settings for adding servers and for replacing a voter that lost its disk (<c>raft.membership</c>; dissertation 4).

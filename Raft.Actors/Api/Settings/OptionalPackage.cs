@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Loads the library's optional packages by reflection when a setting requires them. An application enables a package just by

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Settings for the delivery of outbox messages (<c>raft.outbox</c>).</summary>
 /// <remarks>Instances are immutable.</remarks>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Akka.Configuration;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Specifies how a server that is not the leader handles a request that requires the leader (dissertation 6.2).

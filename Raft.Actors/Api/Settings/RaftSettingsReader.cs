@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Akka.Configuration;
 using Hocon = Akka.Configuration.Hocon;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Reads <see cref="RaftSettings"/> from HOCON; each error names the setting.</summary>
 internal static class RaftSettingsReader

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Settings for read timeouts, bounded staleness and leader leases (<c>raft.reads</c>; dissertation 6.4).</summary>
 /// <remarks>Instances are immutable.</remarks>

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Settings for replicating log entries from the leader to its followers (<c>raft.replication</c>; dissertation 3.5).

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Limits for client sessions (<c>raft.sessions</c>; dissertation 6.3).</summary>
 /// <remarks>

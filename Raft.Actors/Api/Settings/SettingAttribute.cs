@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Declares a property as a setting, which <see cref="SettingsBinder"/> reads and validates.</summary>
 /// <param name="key">The key in the record's section. By default, <c>PreVote</c> has the key <c>pre-vote</c>.</param>

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>The forms that a setting's value may have (docs/reference/settings.md).</summary>
 internal enum SettingType

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Akka.Configuration;
 
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Reads and validates the properties of a record that have a <see cref="SettingAttribute"/>. A property whose type has a

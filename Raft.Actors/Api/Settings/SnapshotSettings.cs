@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Settings for snapshots and log compaction (<c>raft.snapshots</c>; dissertation 5).</summary>
 /// <remarks>Instances are immutable.</remarks>

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>Settings for the timers of a <c>TypedStateMachine&lt;TState&gt;</c> (<c>raft.timers</c>).</summary>
 /// <remarks>Instances are immutable.</remarks>

@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>The limits for the commands of a <c>TypedStateMachine</c> (<c>raft.transactions</c>).</summary>
 /// <remarks>The leader's values apply. Instances are immutable.</remarks>

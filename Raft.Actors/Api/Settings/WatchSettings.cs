@@ -1,4 +1,4 @@
-namespace Raft.Settings;
+namespace Raft;
 
 /// <summary>
 /// Settings for watching key changes (<c>raft.watch</c>): the size of the change history and the number of waiting requests.

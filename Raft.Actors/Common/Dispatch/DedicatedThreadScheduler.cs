@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
-using Raft.Settings;
 
 namespace Raft.Actors.Common.Dispatch;
 

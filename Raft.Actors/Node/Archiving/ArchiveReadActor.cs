@@ -1,5 +1,4 @@
 using Raft.Actors.Storage.Log;
-using Raft.Settings;
 
 namespace Raft.Actors.Node.Archiving;
 

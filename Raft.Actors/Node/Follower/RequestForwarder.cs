@@ -2,7 +2,6 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Leader.Proposals;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.State;
-using Raft.Settings;
 
 namespace Raft.Actors.Node.Follower;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Membership;
 using Raft.Actors.Storage.Log;
-using Raft.Settings;
 
 namespace Raft.Actors.Node.State;
 

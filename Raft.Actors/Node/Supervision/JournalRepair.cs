@@ -1,5 +1,4 @@
 using Raft.Actors.Node.Membership;
-using Raft.Settings;
 
 namespace Raft.Actors.Node.Supervision;
 

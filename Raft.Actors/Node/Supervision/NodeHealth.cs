@@ -1,7 +1,6 @@
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Output;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Settings;
 
 namespace Raft.Actors.Node.Supervision;
 

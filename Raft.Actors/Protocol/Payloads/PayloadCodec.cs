@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Serialization.Json;
 using Raft.Actors.Serialization.Schemas;
-using Raft.Settings;
 
 namespace Raft.Actors.Protocol.Payloads;
 

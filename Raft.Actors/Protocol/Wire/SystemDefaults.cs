@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Common;
-using Raft.Settings;
 
 namespace Raft.Actors.Protocol.Wire;
 

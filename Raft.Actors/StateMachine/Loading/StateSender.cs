@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Loading;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Replica;
 

@@ -4,7 +4,6 @@ using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Restore;
-using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Replica;
 

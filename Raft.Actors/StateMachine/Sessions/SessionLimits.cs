@@ -1,6 +1,5 @@
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Protocol.Stored;
-using Raft.Settings;
 
 namespace Raft.Actors.StateMachine.Sessions;
 

@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Actors.StateMachine.Watching;
 
 /// <summary>

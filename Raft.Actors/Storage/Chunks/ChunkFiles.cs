@@ -3,7 +3,6 @@ using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage.Chunks;
 

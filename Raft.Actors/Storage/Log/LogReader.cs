@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage.Log;
 

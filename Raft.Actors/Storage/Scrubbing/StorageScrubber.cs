@@ -3,7 +3,6 @@ using Akka.Persistence;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Segments;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage.Scrubbing;
 

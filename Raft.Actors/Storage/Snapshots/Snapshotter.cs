@@ -1,7 +1,6 @@
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
-using Raft.Settings;
 
 namespace Raft.Actors.Storage.Snapshots;
 

@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Tls;
-using Raft.Settings;
 
 namespace Raft.Actors.Transport.Classic;
 

@@ -9,7 +9,6 @@ using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Peers;
 using Raft.Actors.Transport.Sockets;
 using Raft.Actors.Transport.Tls;
-using Raft.Settings;
 
 namespace Raft.Actors.Transport.Classic;
 

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Settings;
 using Hocon = Akka.Configuration.Hocon;
 
 namespace Raft.Actors.Transport.Identity;

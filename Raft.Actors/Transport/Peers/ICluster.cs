@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Actors.Transport.Peers;
 
 /// <summary>The extension point through which the package Raft.AkkaCluster reports the members of an Akka.Cluster.</summary>

@@ -1,5 +1,4 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Settings;
 
 namespace Raft.Actors.Transport.Peers;
 

@@ -1,6 +1,5 @@
 using Akka.TestKit;
 using Raft.Actors.Discovery;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Discovery;
 

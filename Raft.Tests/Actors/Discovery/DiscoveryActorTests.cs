@@ -1,7 +1,6 @@
 using Akka.TestKit;
 using Raft.Actors.Discovery;
 using Raft.Actors.Transport.Peers;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Discovery;

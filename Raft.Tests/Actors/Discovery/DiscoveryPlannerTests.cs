@@ -1,5 +1,4 @@
 using Raft.Actors.Discovery;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Discovery;
 

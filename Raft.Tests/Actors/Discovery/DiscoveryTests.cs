@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Discovery;

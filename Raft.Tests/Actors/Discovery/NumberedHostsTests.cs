@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using Raft.Actors.Discovery;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Discovery;
 

@@ -1,6 +1,5 @@
 using Raft.Actors.Node;
 using Raft.Actors.Node.Elections;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node;

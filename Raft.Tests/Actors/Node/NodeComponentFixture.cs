@@ -7,7 +7,6 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Node;

@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Akka.Dispatch.MessageQueues;
 using Akka.TestKit;
 using Raft.Actors.Node;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Node;
 

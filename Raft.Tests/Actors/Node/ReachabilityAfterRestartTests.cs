@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Configuration;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node;

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node;

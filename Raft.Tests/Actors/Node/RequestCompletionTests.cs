@@ -1,5 +1,4 @@
 using Raft.Actors.Node;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node;

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Settings;
 using Raft.TestKit;
 using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;

@@ -1,5 +1,4 @@
 using Raft.Actors.StateMachine.Replica;
-using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;

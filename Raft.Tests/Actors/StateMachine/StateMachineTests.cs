@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine;

@@ -1,5 +1,4 @@
 using Akka.Persistence.Sql.Config;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Storage;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Akka.Persistence;
 using LinqToDB.Data;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Storage;

@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Akka.Configuration;
 using LinqToDB;
 using LinqToDB.Data;
-using Raft.Settings;
 using Raft.Tests.Sql;
 
 namespace Raft.Tests.Actors.Storage;

@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using Akka.Actor.Dsl;
 using Raft.Actors.Transport.Peers;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,7 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 using Akka.Remote.Transport.DotNetty;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,6 +1,5 @@
 using Akka.Remote;
 using Akka.Remote.Transport;
-using Raft.Settings;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

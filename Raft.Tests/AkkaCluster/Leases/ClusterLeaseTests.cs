@@ -10,7 +10,6 @@ using Microsoft.Extensions.Hosting;
 using Raft.Hosting;
 using Raft.Locks;
 using Raft.Locks.Messages;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

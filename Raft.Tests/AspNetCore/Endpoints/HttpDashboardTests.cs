@@ -5,7 +5,6 @@ using Akka.Configuration;
 using Raft.AspNetCore.Endpoints;
 using Raft.Host.Http;
 using Raft.Host.Settings;
-using Raft.Settings;
 using Raft.Tests.Host.Http;
 
 namespace Raft.Tests.AspNetCore.Endpoints;

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Backups.Archiving.GeneratedTimeline;
 

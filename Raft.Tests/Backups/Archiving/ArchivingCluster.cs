@@ -3,7 +3,6 @@ using Raft.Backups;
 using Raft.Backups.Stores;
 using Raft.Hosting;
 using Raft.Hosting.Health;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

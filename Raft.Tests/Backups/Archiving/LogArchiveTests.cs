@@ -4,7 +4,6 @@ using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Settings;
 using Raft.Tests.Backups.Stores;
 using Raft.Tests.Documentation;
 using Raft.Tests.Hosting;

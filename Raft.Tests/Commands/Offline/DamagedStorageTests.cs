@@ -2,7 +2,6 @@ using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
 using Raft.Commands;
 using Raft.Commands.Offline;
-using Raft.Settings;
 using Raft.Sql.Sqlite;
 using Raft.Tests.Fuzz;
 using Raft.Tests.Infrastructure;

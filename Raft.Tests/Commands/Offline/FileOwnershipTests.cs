@@ -1,6 +1,5 @@
 using Raft.Actors.Storage.Files;
 using Raft.Commands;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

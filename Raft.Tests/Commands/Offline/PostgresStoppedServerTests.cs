@@ -1,6 +1,5 @@
 using Npgsql;
 using Raft.Commands.Offline;
-using Raft.Settings;
 using Raft.Tests.Actors.Storage;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Commands.Offline.StoppedServerContract;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Akka.Configuration;
 using Raft.Commands.Offline;
-using Raft.Settings;
 using static Raft.Tests.Commands.Offline.JournalAuditTests;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

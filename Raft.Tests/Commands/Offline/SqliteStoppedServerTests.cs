@@ -3,7 +3,6 @@ using Microsoft.Data.Sqlite;
 using Raft.Commands;
 using Raft.Commands.Offline;
 using Raft.Hosting;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 using static Raft.Tests.Commands.Offline.StoppedServerContract;

@@ -1,5 +1,4 @@
 using Raft.Commands.Offline;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Infrastructure.LogBuilder;
 using static Raft.Tests.Commands.Offline.JournalAuditTests;

@@ -4,7 +4,6 @@ using Raft.Commands;
 using Raft.Commands.Settings;
 using Raft.Host.Security;
 using Raft.Host.Settings;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Commands.Settings;

@@ -13,7 +13,6 @@ using Raft.Host.Http;
 using Raft.Host.Settings;
 using Raft.Host.Telemetry;
 using Raft.Locks;
-using Raft.Settings;
 
 namespace Raft.Tests.Host.Http;
 

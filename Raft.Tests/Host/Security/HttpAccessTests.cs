@@ -5,7 +5,6 @@ using Raft.Commands;
 using Raft.Host.Security;
 using Raft.Host.Settings;
 using Raft.Locks;
-using Raft.Settings;
 using Raft.Tests.Host.Http;
 using Raft.Tests.Infrastructure;
 
@@ -179,7 +178,7 @@ public sealed class HttpAccessTests
     public void Token_file_that_is_changed_or_deleted_is_reported()
     {
         using var directory = new TemporaryDirectory();
-        var file = Raft.Settings.HoconText.Quote(directory["token"]);
+        var file = HoconText.Quote(directory["token"]);
         var config = ConfigurationFactory.ParseString($"host.http.users.shop {{ role = read, token-file = {file} }}");
         File.WriteAllText(directory["token"], "0123456789abcdef");
         var users = UserList.Create(config);

@@ -5,7 +5,6 @@ using Raft.Commands.Settings;
 using Raft.Host.Commands;
 using Raft.Host.Http;
 using Raft.Host.Settings;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host.Settings;

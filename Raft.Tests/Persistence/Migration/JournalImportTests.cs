@@ -8,7 +8,6 @@ using Microsoft.Data.Sqlite;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 

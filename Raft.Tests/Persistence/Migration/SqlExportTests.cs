@@ -6,7 +6,6 @@ using Akka.Persistence.Query;
 using Akka.Persistence.Sql.Query;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Migration;

@@ -4,7 +4,6 @@ using Akka.Persistence.Journal;
 using Akka.Persistence.Sql;
 using Microsoft.Data.Sqlite;
 using Raft.Persistence;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Migration;

@@ -13,7 +13,6 @@ using Raft.Actors.Storage.Snapshots;
 using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
 using Raft.Persistence.Store.Sqlite.Checksums;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes.Upgrades;

@@ -1,7 +1,6 @@
 using Akka.Persistence;
 using Npgsql;
 using Raft.Commands.Offline;
-using Raft.Settings;
 using Raft.Tests.Actors.Storage;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Npgsql;
 using Raft.Commands.Offline;
-using Raft.Settings;
 using Raft.Sql.Postgres;
 using Raft.Tests.Actors.Storage;
 using Raft.Tests.Infrastructure;

@@ -4,7 +4,6 @@ using LinqToDB.Data;
 using Microsoft.Data.Sqlite;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 using Raft.Sql.Sqlite;
 using Raft.Tests.Actors.Storage;
 using Raft.Tests.Infrastructure;

@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Tables.Formats;
 using Raft.Tables.Outbox;
 using Raft.Tests.Infrastructure;

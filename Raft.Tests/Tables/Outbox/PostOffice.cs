@@ -1,6 +1,5 @@
 using Raft.Actors.Protocol.Payloads;
 using Raft.Hosting.Health;
-using Raft.Settings;
 using Raft.Tables;
 using Raft.Tables.Formats;
 using Raft.Tables.Outbox;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 using Raft.Tables.Formats;
 using Raft.Tables.Rows;
 using Raft.Tables.Transactions;

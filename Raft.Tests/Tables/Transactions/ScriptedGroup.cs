@@ -4,7 +4,6 @@ using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 using Raft.Simulation.Product;
 using Raft.Tables.Rows;
 using Raft.TestKit.Groups;

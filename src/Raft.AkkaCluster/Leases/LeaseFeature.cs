@@ -5,7 +5,6 @@ using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Hosting;
 using Raft.Locks;
-using Raft.Settings;
 
 namespace Raft.AkkaCluster.Leases;
 

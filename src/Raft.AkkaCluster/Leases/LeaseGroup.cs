@@ -5,7 +5,6 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Raft.Hosting;
 using Raft.Locks;
-using Raft.Settings;
 
 namespace Raft.AkkaCluster.Leases;
 

@@ -4,7 +4,6 @@ using Akka.Actor;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
-using Raft.Settings;
 
 namespace Raft.AspNetCore.Endpoints;
 

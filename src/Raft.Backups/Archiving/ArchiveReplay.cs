@@ -8,7 +8,6 @@ using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Restore;
-using Raft.Settings;
 using Raft.Tables;
 
 namespace Raft.Backups.Archiving;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.Settings;
 
 namespace Raft.Backups.Stores;
 

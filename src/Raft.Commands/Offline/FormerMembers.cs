@@ -5,7 +5,6 @@ using Akka.Remote;
 using Raft.Actors.Client;
 using Raft.Hosting;
 using Raft.Messages;
-using Raft.Settings;
 
 namespace Raft.Commands.Offline;
 

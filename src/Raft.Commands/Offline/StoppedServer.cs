@@ -5,7 +5,6 @@ using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Messages;
-using Raft.Settings;
 
 namespace Raft.Commands.Offline;
 

@@ -5,7 +5,6 @@ using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Common;
 using Raft.Hosting;
-using Raft.Settings;
 
 namespace Raft.Commands.Settings;
 

@@ -1,7 +1,7 @@
 using System.Reflection;
 using Akka.Configuration;
 using Akka.Event;
-using static Raft.Settings.HoconText;
+using static Raft.HoconText;
 
 namespace Raft.Hosting;
 

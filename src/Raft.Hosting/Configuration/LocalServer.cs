@@ -2,8 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Akka.Configuration;
-using Raft.Settings;
-using static Raft.Settings.HoconText;
+using static Raft.HoconText;
 
 namespace Raft.Hosting;
 

@@ -2,9 +2,8 @@ using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
-using Raft.Settings;
 using static Raft.Hosting.SettingValues;
-using static Raft.Settings.HoconText;
+using static Raft.HoconText;
 
 namespace Raft.Hosting;
 

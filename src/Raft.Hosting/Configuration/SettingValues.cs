@@ -2,8 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
-using Raft.Settings;
-using static Raft.Settings.HoconText;
+using static Raft.HoconText;
 
 namespace Raft.Hosting;
 

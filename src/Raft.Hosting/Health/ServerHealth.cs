@@ -1,7 +1,6 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Transport.Peers;
 using Raft.Actors.Transport.Tls;
-using Raft.Settings;
 
 namespace Raft.Hosting.Health;
 

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence.Query;
-using Raft.Settings;
 
 namespace Raft.Persistence.Migration;
 

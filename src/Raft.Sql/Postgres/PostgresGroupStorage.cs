@@ -9,7 +9,6 @@ using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
-using Raft.Settings;
 using Raft.Sql.Tables;
 
 namespace Raft.Sql.Postgres;

@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Tables.Formats;
 using Raft.Tables.Keys;
 using Raft.Tables.Outbox;

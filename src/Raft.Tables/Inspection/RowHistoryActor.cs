@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Log;
-using Raft.Settings;
 
 namespace Raft.Tables.Inspection;
 

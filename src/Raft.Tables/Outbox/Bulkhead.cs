@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Tables.Formats;
 
 namespace Raft.Tables.Outbox;

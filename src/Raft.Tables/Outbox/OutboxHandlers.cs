@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 using Raft.Tables.Outbox;
 using Raft.Tables.Schemas;
 

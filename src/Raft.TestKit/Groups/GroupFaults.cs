@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

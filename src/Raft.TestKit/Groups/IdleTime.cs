@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

@@ -4,7 +4,6 @@ using Raft.Actors.Protocol.Wire;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Transport;
-using Raft.Settings;
 using Raft.Tables;
 using Raft.Tables.Outbox;
 using Raft.TestKit.Journal;

@@ -1,6 +1,5 @@
 using Raft.Backups;
 using Raft.Backups.Stores;
-using Raft.Settings;
 using Raft.Tables.Outbox;
 using Raft.Tables.Releases;
 using Raft.Tables.Serving;

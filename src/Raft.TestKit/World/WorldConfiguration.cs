@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Akka.Persistence;
-using Raft.Settings;
 
 namespace Raft.TestKit.World;
 

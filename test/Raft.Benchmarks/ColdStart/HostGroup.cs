@@ -1,5 +1,4 @@
 using Raft.Benchmarks.Processes;
-using Raft.Settings;
 using Raft.Tests.Actors.Transport;
 
 namespace Raft.Benchmarks.ColdStart;

@@ -1,5 +1,4 @@
 using Raft.Benchmarks.Processes;
-using Raft.Settings;
 
 namespace Raft.Benchmarks.Entities;
 

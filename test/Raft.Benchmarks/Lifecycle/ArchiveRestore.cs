@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using Raft.Actors.Storage.Files;
 using Raft.Benchmarks.ColdStart;
 using Raft.Benchmarks.Processes;
-using Raft.Settings;
 
 namespace Raft.Benchmarks.Lifecycle;
 

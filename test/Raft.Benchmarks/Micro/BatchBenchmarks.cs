@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using BenchmarkDotNet.Attributes;
 using Raft.Actors.Protocol;
 using Raft.Actors.Storage.Log;
-using Raft.Settings;
 
 namespace Raft.Benchmarks.Micro;
 

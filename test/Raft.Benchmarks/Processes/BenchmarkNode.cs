@@ -11,7 +11,6 @@ using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Host.Settings;
 using Raft.Messages;
-using Raft.Settings;
 
 namespace Raft.Benchmarks.Processes;
 

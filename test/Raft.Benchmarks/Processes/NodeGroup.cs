@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Benchmarks.Processes;
 
 /// <summary>A group of RaftAkka server processes.</summary>

@@ -1,5 +1,3 @@
-using Raft.Settings;
-
 namespace Raft.Benchmarks.Processes;
 
 /// <summary>Issues certificates for servers on the loopback address, with the host's <c>certificates</c> command.</summary>

@@ -5,7 +5,6 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Raft.Fuzz.Running;
-using Raft.Settings;
 
 namespace Raft.Fuzz.Targets;
 

@@ -1,6 +1,5 @@
 using Raft.Actors.Node;
 using Raft.Actors.Storage.Log;
-using Raft.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
 

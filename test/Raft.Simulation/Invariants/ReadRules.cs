@@ -1,5 +1,4 @@
 using Raft.Actors.Node;
-using Raft.Settings;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

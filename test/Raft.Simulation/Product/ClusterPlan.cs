@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Simulation.Groups;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Journal;

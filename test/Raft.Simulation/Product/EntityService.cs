@@ -6,7 +6,6 @@ using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Query;
-using Raft.Settings;
 using Raft.Simulation.Entities;
 using Raft.Simulation.Storage;
 using Raft.TestKit.Network;

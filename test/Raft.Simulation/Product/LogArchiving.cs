@@ -4,7 +4,6 @@ using Raft.Actors.Transport.Peers;
 using Raft.Backups;
 using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
-using Raft.Settings;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

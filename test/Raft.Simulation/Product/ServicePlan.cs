@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;

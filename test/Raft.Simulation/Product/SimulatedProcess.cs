@@ -1,7 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport;
-using Raft.Settings;
 using Raft.Tables;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

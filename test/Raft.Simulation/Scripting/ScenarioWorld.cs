@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Akka.Event;
 using Raft.Actors.Protocol.Stored;
-using Raft.Settings;
 using Raft.Simulation.Clients;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Invariants;

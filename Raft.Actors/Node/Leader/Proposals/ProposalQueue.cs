@@ -1,6 +1,5 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Settings;
 
 namespace Raft.Actors.Node.Leader.Proposals;
 

@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using System.Globalization;
 using Akka.Configuration;
-using Raft.Settings;
 
 namespace Raft.Actors.Transport.Classic.Filtering;
 

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Api.Settings;
 

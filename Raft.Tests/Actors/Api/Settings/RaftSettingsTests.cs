@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Api.Settings;

@@ -2,7 +2,6 @@ using System.Collections;
 using System.Globalization;
 using System.Reflection;
 using Akka.Configuration.Hocon;
-using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Api.Settings;

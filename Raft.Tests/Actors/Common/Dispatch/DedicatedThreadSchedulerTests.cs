@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Common.Dispatch;
 

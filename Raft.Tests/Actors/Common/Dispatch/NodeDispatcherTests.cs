@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Raft.Actors.Common.Dispatch;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Common.Dispatch;
 

@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Identity;

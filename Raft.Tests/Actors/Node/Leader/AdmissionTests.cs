@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Leader;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Leader;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Node;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

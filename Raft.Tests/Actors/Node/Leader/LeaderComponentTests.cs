@@ -8,7 +8,6 @@ using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Node.Leader;

@@ -1,5 +1,4 @@
 using Raft.Actors.Node.Leader.Proposals;
-using Raft.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Actors.Node.Leader;

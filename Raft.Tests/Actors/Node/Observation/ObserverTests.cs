@@ -1,5 +1,4 @@
 using Raft.Actors.Node.Observation;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Observation;

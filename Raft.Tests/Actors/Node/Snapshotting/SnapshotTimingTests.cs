@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Snapshotting;

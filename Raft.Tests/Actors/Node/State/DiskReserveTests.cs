@@ -9,7 +9,6 @@ using Raft.Actors.Storage.Snapshots;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
 using Raft.Hosting.Health;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.State;

@@ -1,5 +1,4 @@
 using Raft.Actors.Node.Supervision;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Node.Supervision;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Node.Supervision;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Protocol.Payloads;
-using Raft.Settings;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

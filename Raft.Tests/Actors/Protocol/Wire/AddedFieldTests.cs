@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Protocol.Wire;
-using Raft.Settings;
 using Raft.Tests.Actors.Protocol.Serialization;
 using Raft.Tests.Infrastructure;
 

@@ -1,6 +1,5 @@
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Loading;

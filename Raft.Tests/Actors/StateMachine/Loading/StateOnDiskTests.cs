@@ -1,7 +1,6 @@
 using System.Text;
 using Akka.Configuration;
 using Raft.Commands.Offline;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Documentation.VisitsExample;
 using static Raft.Tests.Infrastructure.LogBuilder;

@@ -3,7 +3,6 @@ using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Replica;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Verifying;

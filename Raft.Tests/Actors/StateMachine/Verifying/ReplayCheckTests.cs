@@ -1,5 +1,4 @@
 using Raft.Hosting.Health;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Verifying;

@@ -1,6 +1,5 @@
 using System.Text;
 using Raft.Actors.StateMachine.Watching;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Watching;

@@ -1,6 +1,5 @@
 using Akka.Persistence;
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Storage.Chunks;

@@ -1,4 +1,3 @@
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Storage.Files;

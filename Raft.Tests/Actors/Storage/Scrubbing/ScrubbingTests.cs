@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Akka.Configuration;
 using Akka.Event;
 using Raft.Actors.Storage.Scrubbing;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Storage.Scrubbing;

@@ -4,7 +4,6 @@ using Raft.Commands.Offline;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;

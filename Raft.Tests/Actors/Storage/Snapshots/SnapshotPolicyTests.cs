@@ -1,5 +1,4 @@
 using Raft.Actors.Storage.Snapshots;
-using Raft.Settings;
 
 namespace Raft.Tests.Actors.Storage.Snapshots;
 

@@ -8,7 +8,6 @@ using Akka.Remote.Transport.DotNetty;
 using Raft.Actors.Transport.Errors;
 using Raft.Actors.Transport.Identity;
 using Raft.Actors.Transport.Tls;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 

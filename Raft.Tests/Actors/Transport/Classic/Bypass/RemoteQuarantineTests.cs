@@ -5,7 +5,6 @@ using Akka.Event;
 using Akka.Remote;
 using Raft.Actors.Transport.Peers;
 using Raft.Hosting.Health;
-using Raft.Settings;
 using Raft.Tests.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
