@@ -113,10 +113,8 @@ public sealed class LayerTests
     public void Public_types_are_in_the_public_namespaces()
     {
         var types = Libraries.SelectMany(static library => Assembly.Load(library).ExportedTypes);
-        var global = types.Where(static type => type is { Namespace: null, IsNested: false }).Select(static type => type.Name);
 
-        Assert.Equal(PublicNamespaces, types.Select(static type => type.Namespace).OfType<string>().Distinct().Order());
-        Assert.Equal(["RaftBackupExtensions", "RaftDictionaryExtensions", "RaftLockExtensions"], global.Order());
+        Assert.Equal(PublicNamespaces, types.Select(static type => type.Namespace ?? "(global)").Distinct().Order());
     }
 
     [Fact]

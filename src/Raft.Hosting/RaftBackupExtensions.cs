@@ -1,8 +1,6 @@
 using Raft.Backups;
-using Raft.Hosting;
 
-// Without a namespace, so that these members need no using directive, as when they belonged to their types.
-#pragma warning disable CA1050
+namespace Raft.Hosting;
 
 /// <summary>Gets the clients for backups and for the log archive from a <see cref="RaftRuntime"/>.</summary>
 public static class RaftBackupExtensions

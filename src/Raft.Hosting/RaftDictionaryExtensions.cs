@@ -4,11 +4,9 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Raft.Collections;
-using Raft.Hosting;
 using Raft.Hosting.Dictionaries;
 
-// Without a namespace, so that these members need no using directive, as when they belonged to their types.
-#pragma warning disable CA1050
+namespace Raft.Hosting;
 
 /// <summary>Adds replicated dictionaries to a <see cref="RaftBuilder"/>, and gets them from its runtime.</summary>
 public static class RaftDictionaryExtensions

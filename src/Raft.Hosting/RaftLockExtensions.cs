@@ -3,13 +3,11 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Raft.Hosting;
 using Raft.Hosting.Elections;
 using Raft.Locks;
 using Raft.Locks.Messages;
 
-// Without a namespace, so that these members need no using directive, as when they belonged to their types.
-#pragma warning disable CA1050
+namespace Raft.Hosting;
 
 /// <summary>Adds distributed locks to a <see cref="RaftBuilder"/>, and gets their client from its runtime.</summary>
 public static class RaftLockExtensions
