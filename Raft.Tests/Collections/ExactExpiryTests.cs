@@ -129,7 +129,6 @@ public sealed class ExactExpiryTests
 
         Assert.Equal("b0", Text(first.Entries[0].Key));
         Assert.Equal(["b0"], second.Overdue.Select(Text));
-        Assert.Null(Query<KeyValueQueryResult.Page>(new(KeyValueQueryKind.Page, default, default, 1000)).Time);
     }
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);

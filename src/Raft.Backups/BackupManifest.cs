@@ -101,17 +101,14 @@ public sealed record BackupPart(int Number, long Index, int Version, long Bytes,
     /// </summary>
     public long? LastOffset { get; init; }
 
-    /// <summary>
-    /// The level that a group needs to restore the part. 0.3.0 does not check it, and need not: levels 1 to 3 store the same
-    /// state.
-    /// </summary>
+    /// <summary>The level that a group needs to restore the part. An earlier release refuses the backup by it.</summary>
     internal int Level
     {
         get => StoredLevel ?? GroupLevel.First;
         init => StoredLevel = value > GroupLevel.First ? value : null;
     }
 
-    /// <summary>The first level is omitted, so that such a manifest is exactly what 0.3.0 writes.</summary>
+    /// <summary>A manifest of the first level has no such property.</summary>
     [JsonInclude]
     [JsonPropertyName("level")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -13,8 +13,8 @@ using Raft.Tables.Rows;
 namespace Raft.Backups;
 
 /// <summary>
-/// Converts a backup of format 3, which commit 8e21cee7 wrote, to the formats of 0.3.0 while it is read. No server sees the old
-/// bytes, so the restore also works in a group that has servers of 0.3.0, or is rolled back to it.
+/// Converts a backup of format 3, which commit 8e21cee7 wrote, to the formats of level 1 while it is read. No server sees the old
+/// bytes, so the restore works in a group at any level.
 /// </summary>
 /// <remarks>Both sides of the conversion are frozen, so it spells out their bytes instead of calling today's writers.</remarks>
 internal sealed class Format3Backup

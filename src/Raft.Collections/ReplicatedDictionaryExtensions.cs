@@ -26,7 +26,7 @@ public static class ReplicatedDictionaryExtensions
     /// <exception cref="OverflowException">The sum does not fit the type, or 64 bits. The value has not changed.</exception>
     /// <exception cref="RaftRequestException">
     /// The group did not respond, so do not repeat the call if its outcome is unknown. Or the value is no integer
-    /// (<see cref="InvalidRequest"/>), or a server runs a release without increments (<see cref="CommandNotSupported"/>).
+    /// (<see cref="InvalidRequest"/>), or the group cannot have the level for increments (<see cref="CommandNotSupported"/>).
     /// </exception>
     public static async Task<TValue> IncrementAsync<TKey, TValue>(
         this IReplicatedDictionary<TKey, TValue> dictionary, TKey key, TValue delta, TimeSpan? timeToLive = null,

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Raft.AspNetCore.Keys;
@@ -29,32 +28,20 @@ internal sealed class ServerKeys(FailoverHttpClient client, string path)
     public async IAsyncEnumerable<StoredKey> ReadAsync(
         byte[] prefix, string? cursor, bool withValues, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var list = $"{path}&prefix={PercentEncoding.Encode(prefix)}&limit={PageSize}";
-        var listsValues = withValues;
+        var list = $"{path}&prefix={PercentEncoding.Encode(prefix)}&limit={PageSize}"
+            + DataOptions.Parameter("values", withValues);
         var start = StartAt(cursor);
         while (true)
         {
-            using var response = await client.SendAsync(
-                HttpMethod.Get, list + start + DataOptions.Parameter("values", listsValues), body: null, cancellationToken);
-
-            // A server or a leader of 0.3.0 lists no values. Any other cause of the error recurs without them.
-            if (listsValues && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.InternalServerError)
-            {
-                listsValues = false;
-                continue;
-            }
-
+            using var response = await client.SendAsync(HttpMethod.Get, list + start, body: null, cancellationToken);
             var page = await FailoverHttpClient.ReadJsonAsync(response, cancellationToken);
             var lines = page["error"] is { } error
                 ? throw new HttpRequestException(error.ToString())
                 : page["keys"].Deserialize<KeyLine[]>(DataFormat.Options)!;
             foreach (var line in lines)
             {
-                var value = listsValues ? line.ReadValue() : withValues ? await GetAsync(line.Key!, cancellationToken) : [];
-                if (value is not null)
-                {
-                    yield return new StoredKey(KeyOptions.Decode(line.Key!), value, line.Version!.Value, line.TtlMs);
-                }
+                var value = withValues ? line.ReadValue() : [];
+                yield return new StoredKey(KeyOptions.Decode(line.Key!), value, line.Version!.Value, line.TtlMs);
             }
 
             if (!(bool)page["truncated"]!)
@@ -72,17 +59,5 @@ internal sealed class ServerKeys(FailoverHttpClient client, string path)
         var isInHeader = cursor?.Length is > MaxCursorInUrl and <= MaxCursorInHeader;
         client.SetHeader(DataQuery.CursorHeader, isInHeader ? cursor : null);
         return DataOptions.Parameter("cursor", isInHeader ? null : cursor);
-    }
-
-    private async Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken)
-    {
-        using var response = await client.SendAsync(HttpMethod.Get, $"{path}&key={key}", body: null, cancellationToken);
-        return response.StatusCode switch
-        {
-            HttpStatusCode.OK => await response.Content.ReadAsByteArrayAsync(cancellationToken),
-            HttpStatusCode.NotFound => null,
-            _ => throw new HttpRequestException(
-                $"{(await FailoverHttpClient.ReadJsonAsync(response, cancellationToken))["error"]}"),
-        };
     }
 }

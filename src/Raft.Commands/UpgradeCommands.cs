@@ -34,5 +34,5 @@ internal static class UpgradeCommands
 
     private static string? FindObstacle(JsonNode group) => group["upgrade"] is { } upgrade
         ? (string?)upgrade["obstacle"]
-        : "the contacted server reports no level; it runs RaftAkka 0.3.0, or is not a member. Upgrade it, or contact another";
+        : "the contacted server knows no member; contact one that belongs to the group";
 }

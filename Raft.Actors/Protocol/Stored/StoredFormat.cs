@@ -8,7 +8,7 @@ namespace Raft.Actors.Protocol.Stored;
 /// <param name="written">The version that a group writes at level 1, 2 and so on. The last holds for all later levels.</param>
 internal sealed class StoredFormat(string name, byte oldest, params byte[] written)
 {
-    /// <summary>The words by which every release since 0.3.0 refuses newer data. They never change.</summary>
+    /// <summary>The words by which every release refuses newer data. Operators search their logs for them.</summary>
     public const string FromLaterVersion = "was written by a later version of RaftAkka";
 
     public string Name => name;

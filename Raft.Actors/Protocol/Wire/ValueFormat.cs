@@ -39,7 +39,7 @@ internal sealed record ValueFormat(PackValue Write, UnpackValue Read)
         [typeof(ReadOnlyMemory<byte>)] = new((ref w, v) => w.Write(((ReadOnlyMemory<byte>)v).Span), (ref r) => ReadBytes(ref r)),
 
         // These have a hand-written format for the log or for heartbeats, which also validates them. A client's configuration
-        // omits the level, so that clients of 0.3.0 work at every level.
+        // omits the level, so that it has one format, which the clients of every release read.
         [typeof(Configuration)] = Embedded(
             (ref w, v) => ConfigurationCodec.Write(ref w, ((Configuration)v).AtLevel(GroupLevel.First)), ConfigurationCodec.Read),
         [typeof(ConsistencyCheck)] = Embedded(

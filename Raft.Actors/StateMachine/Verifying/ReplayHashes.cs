@@ -178,8 +178,7 @@ internal sealed class ReplayHashes(
     /// <summary>Starts saving the state for a build with another format. Returns false if there is nothing to wait for.</summary>
     private bool TrySaveCopy(RecordStop request, RecordedHash recorded)
     {
-        // After a rollback to the first level's release, an erasure would miss the file.
-        if (!request.SavesCopy || !IsOfApplication || state.Level == GroupLevel.First || state.LastApplied != recorded.Index
+        if (!request.SavesCopy || !IsOfApplication || state.LastApplied != recorded.Index
             || condition.Fault is not null || condition.IsUnavailable
             || readers.TakeCanonicalSnapshot(out _, verb: "copy") is not { } snapshot)
         {

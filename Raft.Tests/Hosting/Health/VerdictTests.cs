@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Protocol.Wire;
 using Raft.Hosting.Health;
 using Raft.Tests.Actors.Client;
@@ -190,8 +189,7 @@ public sealed class VerdictTests
     [Fact]
     public void Member_that_cannot_give_a_status_because_of_its_release_is_incompatible_and_not_unreachable()
     {
-        var newerData = StoredFormats.Configuration.DescribeRefusal(200);
-        object[] responses = [new MalformedMessage(), new InvalidRequest("format 7"), new Unavailable(newerData)];
+        object[] responses = [new MalformedMessage(), new InvalidRequest("format 7")];
 
         Assert.Null(ClusterHealth.FindIncompatibility(new Unavailable("it is recovering from its journal")));
         Assert.All(responses, static response =>

@@ -13,7 +13,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// </summary>
 internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archive, EndpointSettings settings)
 {
-    /// <summary>The header by which a caller takes responsibility for encrypting a backup. Earlier releases ignore it.</summary>
+    /// <summary>The header by which a caller takes responsibility for encrypting a backup.</summary>
     public const string AcceptUnencrypted = "X-Raft-Accept-Unencrypted";
 
     public ArchiveClient Archive => archive ?? throw Refused("only the groups of AddRaft have a log archive");
@@ -35,8 +35,8 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         if (archive is { Codec.Encrypts: true } && context.Request.Headers[AcceptUnencrypted] != "true")
         {
             throw Refused(
-                "this cluster has an encryption key, but the backup would be stored unencrypted; pass --key-file to raftctl "
-                + $"0.4.0 or later. If you mean that, pass --unencrypted, or send the header '{AcceptUnencrypted}: true'");
+                "this cluster has an encryption key, but the backup would be stored unencrypted; pass --key-file to raftctl. "
+                + $"If you mean that, pass --unencrypted, or send the header '{AcceptUnencrypted}: true'");
         }
     }
 

@@ -41,16 +41,11 @@ internal sealed class KeyValueClient(RaftClient client)
         cancellationToken.ThrowIfCancellationRequested();
         var applied = await client.RequestAsync<Applied>(new Apply(increment.Encode()), timeout, cancellationToken)
             .ConfigureAwait(false);
-        return KeyValueResult.Decode(BytesOf(applied.Result))?.Kind switch
-        {
-            KeyValueResultKind.Malformed when increment.Key.Length <= KeyValueLimits.MaxKeyBytes =>
-                throw new RaftRequestException(new CommandNotSupported(
-                    "the group's leader runs a release of RaftAkka without increments; upgrade all its servers")),
-            KeyValueResultKind.NotANumber => throw new RaftRequestException(new InvalidRequest(
+        return KeyValueResult.Decode(BytesOf(applied.Result))?.Kind == KeyValueResultKind.NotANumber
+            ? throw new RaftRequestException(new InvalidRequest(
                     "the key was not incremented, because its value is no 64-bit integer; set it to a number, or remove it"))
-                .WithKey(Encoding.UTF8.GetString(increment.Key.Span)),
-            _ => ResultOf(applied),
-        };
+                .WithKey(Encoding.UTF8.GetString(increment.Key.Span))
+            : ResultOf(applied);
     }
 
     public async Task<(T Result, ReadResult Response)> ReadAsync<T>(Read read, CancellationToken cancellationToken)

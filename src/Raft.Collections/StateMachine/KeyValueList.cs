@@ -30,7 +30,7 @@ internal sealed class KeyValueList(ImmutableSortedSet<KeyValueEntry> entries, lo
     {
         var (listed, truncated) = Take(query, KeyValueLimits.MaxPageBytes, static entry => entry.Size);
         var page = new KeyValueQueryResult.Page([.. listed], truncated, lastCommand);
-        if (now is not { } time || !query.AcceptsTime)
+        if (now is not { } time)
         {
             return page;
         }

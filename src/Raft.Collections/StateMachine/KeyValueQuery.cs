@@ -37,13 +37,11 @@ internal readonly record struct KeyValueQuery(
 {
     private const byte FormatVersion = 2;
 
-    // A limit that no earlier release sends, and that each one lowers to its maximum. It asks for a page with a time.
+    // COMPAT(0.4.0): its servers give a page a time only for this limit, which each release lowers to its maximum.
     private const int TimedPageLimit = KeyValueLimits.MaxListedKeys + 1;
 
     /// <summary>The <see cref="KeyValueQueryResult.Page.Time"/> of the previous page, if it had one.</summary>
     public long? Since { get; init; }
-
-    public bool AcceptsTime => Limit == TimedPageLimit;
 
     public static KeyValueQuery Get(ReadOnlyMemory<byte> key) => new(KeyValueQueryKind.Get, key);
 

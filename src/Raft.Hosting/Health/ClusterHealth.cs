@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Peers;
 
@@ -130,15 +129,8 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
     }
 
     /// <summary>Describes a response to a status request that only an incompatible release gives, or returns null.</summary>
-    internal static string? FindIncompatibility(object response) => response switch
-    {
-        MalformedMessage or InvalidRequest => "runs a release of RaftAkka with another protocol",
-
-        // 0.3.0 has no field for this.
-        Messages.Unavailable down when down.Message.Contains(StoredFormat.FromLaterVersion, StringComparison.Ordinal) =>
-            "runs a release of RaftAkka that is older than its data",
-        _ => null,
-    };
+    internal static string? FindIncompatibility(object response) =>
+        response is MalformedMessage or InvalidRequest ? "runs a release of RaftAkka with another protocol" : null;
 
     private string DescribeTolerance()
     {

@@ -35,8 +35,8 @@ public sealed record CoordinationSettings
     public string? Address { get; init; }
 
     /// <summary>
-    /// The pause after a request that has failed. It is also how often a waiter reads its lock while the group cannot notify it,
-    /// as under a leader of 0.3.0. Greater than 0; 100 ms by default.
+    /// The pause after a request that has failed. It is also how often a waiter reads its lock while the group cannot notify it.
+    /// Greater than 0; 100 ms by default.
     /// </summary>
     public TimeSpan PollInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 

@@ -147,7 +147,7 @@ internal sealed class GrantWatcher(ICoordinationGroup group, string owner, TimeP
             }
             catch (RaftRequestException)
             {
-                // The server lacks these changes, as one of 0.3.0 always does. Each claim then reads its resource.
+                // The server lacks these changes. Each claim then reads its resource.
                 ReportGap();
                 return;
             }

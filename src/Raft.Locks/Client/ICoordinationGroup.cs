@@ -15,7 +15,7 @@ internal interface ICoordinationGroup
     Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken);
 
     /// <summary>Long-polls for about a second for the changes of a key of <see cref="LockChanges"/> after a revision.</summary>
-    /// <exception cref="RaftRequestException">The server is unavailable, or lacks those changes, as 0.3.0 does.</exception>
+    /// <exception cref="RaftRequestException">The server is unavailable, or no longer has those changes.</exception>
     Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken);
 }
 
