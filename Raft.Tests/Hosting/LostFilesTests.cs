@@ -1,5 +1,6 @@
 using Raft.Actors.Storage.Files;
 using Raft.Backups;
+using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Tests.Backups.Archiving;
 using Raft.Tests.Documentation;

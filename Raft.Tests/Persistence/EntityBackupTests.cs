@@ -1,6 +1,7 @@
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Backups;
+using Raft.Hosting;
 using Raft.Persistence.Messages;
 using Raft.Simulation.Entities;
 using Raft.Tests.Infrastructure;

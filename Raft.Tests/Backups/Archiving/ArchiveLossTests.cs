@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Raft.Backups;
+using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Backups.Archiving.ArchivingCluster;

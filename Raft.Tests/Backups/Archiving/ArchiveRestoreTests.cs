@@ -1,5 +1,6 @@
 using Raft.Backups;
 using Raft.Backups.Archiving;
+using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Backups.Archiving.ArchivingCluster;

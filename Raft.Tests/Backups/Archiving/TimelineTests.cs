@@ -1,4 +1,5 @@
 using Raft.Backups;
+using Raft.Hosting;
 using Raft.Hosting.Health;
 using Raft.Tests.Infrastructure;
 using static Raft.Tests.Backups.Archiving.ArchivingCluster;

@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;

@@ -3,6 +3,7 @@ using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
+using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 

@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence;
 using Raft.Tests.Persistence.Migration;
