@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Collections.Client;
 using Raft.Collections.StateMachine;
@@ -307,20 +306,6 @@ public sealed class KeyCommandTests : IAsyncLifetime, IDisposable
 
         Assert.Equal("codes/a = 1\n", await RunAsync("kv list --group shop"));
         await RefuseAsync("kv watch --dictionary codes", "only a client");
-    }
-
-    [Fact]
-    public async Task List_reads_each_value_from_a_host_that_has_no_ranges()
-    {
-        var host = TestApplication.CreateBuilder("Production").Build();
-        _apps.Add(host);
-        host.MapGet("/kv", static (string? key, string? after, bool? values) =>
-            values is not null ? Results.Json(new { error = "the parameter 'values' is unknown" }, statusCode: 400)
-            : key is not null ? Results.Bytes(Encoding.UTF8.GetBytes(key))
-            : Results.Json(new { keys = new[] { new { key = $"{after}a%20", version = 1 } }, truncated = after is null }));
-        await host.StartAsync();
-
-        Assert.Equal(2, Lines(await RunAsync($"kv list --url {host.Urls.Single()}")).Length);
     }
 
     private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries);

@@ -79,7 +79,7 @@ internal sealed class LockGroup(
         return CoordinationJson.ReadResource(((ReadOnlyMemory<byte>)read.Result!).Span);
     }
 
-    /// <summary>Fails as a server without the changes does. The product simulation's lock groups have the notifications.</summary>
+    /// <summary>Fails as a server without the changes does. The product simulation's lock groups have them.</summary>
     public Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken) =>
         throw new RaftRequestException(new InvalidRequest("this server's state machine does not publish changes"));
 
