@@ -142,7 +142,7 @@ internal sealed record RaftEnvironment(
     /// </summary>
     internal string Software { get; init; } = Protocol.Capabilities.LocalVersion;
 
-    /// <summary>The highest level that the node supports. A simulation lowers it to stand for an earlier release.</summary>
+    /// <summary>The highest level that the node supports. A simulation changes it to stand for another release.</summary>
     internal int SupportedLevel { get; init; } = GroupLevel.Newest;
 
     /// <summary>

@@ -15,7 +15,7 @@ internal static class ScriptedCluster
     /// <summary>Runs the script on three servers with one feature, once the first consistency check is over.</summary>
     public static void Run(
         string feature, Func<SimulatedCluster, Service, Task> script, int seconds = 40, int spare = 0, bool isArchived = false,
-        bool isUpgraded = false)
+        int? firstLevel = null)
     {
         var snapshots = new SnapshotSettings
         {
@@ -25,7 +25,7 @@ internal static class ScriptedCluster
             TrailingEntries = 5,
         };
         var group = new ServicePlan(3 + spare) { Spare = spare, Snapshots = snapshots };
-        var plan = new ClusterPlan(3, group, new(), [feature]) { IsArchived = isArchived, IsUpgraded = isUpgraded };
+        var plan = new ClusterPlan(3, group, new(), [feature]) { IsArchived = isArchived, FirstLevel = firstLevel };
         var cluster = new SimulatedCluster(plan, seed: 1, new Trace(keepsText: false));
         var kind = new StepKind("the script", IsFault: false, run =>
         {

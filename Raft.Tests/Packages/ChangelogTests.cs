@@ -5,6 +5,9 @@ namespace Raft.Tests.Packages;
 
 public sealed class ChangelogTests
 {
+    /// <summary>Marks code that only serves an earlier release's processes (CONTRIBUTING.md, Releasing).</summary>
+    private const string Marker = "COMPAT(";
+
     /// <summary>
     /// A version counts as released unless its changelog heading says otherwise, so this test does not depend on a date
     /// format.
@@ -20,5 +23,18 @@ public sealed class ChangelogTests
             RecordedRelease.Versions.Contains(heading.Split(' ')[1]),
             $"CHANGELOG.md has '{heading}', but that release has no recorded data (docs/internals/recorded-releases.md, Recorded "
                 + "releases)"));
+    }
+
+    [Fact]
+    public void Workarounds_serve_only_the_previous_release()
+    {
+        var previous = RepositoryFiles.Lines("CHANGELOG.md").Where(static line => line is ['#', '#', ' ', ..]).ElementAt(1);
+        var current = $"{Marker}{previous.Split(' ')[1]})";
+
+        var outdated = RepositoryFiles.All.Where(static file => file.EndsWith(".cs", StringComparison.Ordinal))
+            .Where(file => RepositoryFiles.Lines(file).Any(line =>
+                line.Contains($"// {Marker}", StringComparison.Ordinal) && !line.Contains(current, StringComparison.Ordinal)));
+
+        Assert.Empty(outdated);
     }
 }

@@ -9,7 +9,7 @@ internal static class UpgradeCommands
 
     public static CliCommand Create(ServerOptions options)
     {
-        var finish = new CliCommand("finish", "Raise the groups to the newest level, after which there is no rollback");
+        var finish = new CliCommand("finish", "Raise the groups to the newest level, which may end the rollback");
         finish.SetAction(async (parsed, cancellationToken) =>
         {
             var groups = await options.GroupsOfAsync(parsed, cancellationToken);

@@ -311,12 +311,17 @@ public sealed record Unavailable(string Reason) : RaftFailure(RaftOutcome.NotDon
 }
 
 /// <summary>
-/// The command needs a type or a command version that a member of the group does not support yet, as during a rolling upgrade.
-/// It was not applied. <see cref="RaftClient"/> retries it only while no later command waits for it.
+/// The command needs a type, a command version or a level that the group does not have yet, as during a rolling upgrade. It was
+/// not applied. <see cref="RaftClient"/> retries it only while no later command waits for it.
 /// </summary>
-/// <param name="Reason">The member, what it lacks, and the remedy.</param>
+/// <param name="Reason">What is lacking, and the remedy.</param>
 public sealed record CommandNotSupported(string Reason) : RaftFailure(RaftOutcome.NotDone)
 {
+    /// <summary>True if the group lacks the command's level, which only an operator can change.</summary>
+    public override bool IsPermanent => LacksLevel;
+
+    [Key(4)] internal bool LacksLevel { get; init; }
+
     /// <inheritdoc />
     public override string Message => Reason;
 }

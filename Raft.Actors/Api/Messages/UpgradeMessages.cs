@@ -13,7 +13,9 @@ public sealed record FinishUpgrade : GroupBoundRequest;
 /// <summary>The group's level of the library, as one server knows it (docs/operations/maintenance.md).</summary>
 /// <param name="Level">The level, which decides what the group writes. Level 1 is that of RaftAkka 0.3.0.</param>
 /// <param name="SupportedLevel">The highest level that the server's release supports.</param>
-/// <param name="CanRollBack">Whether the release before the server's own can still run the group on this server's data.</param>
+/// <param name="CanRollBack">
+/// Whether the release before the server's own can still run on this server's data. A rollback needs that of every member.
+/// </param>
 public sealed record UpgradeStatus(int Level, int SupportedLevel, bool CanRollBack)
 {
     /// <summary>The features of the server's release that wait for a higher level.</summary>

@@ -2,29 +2,48 @@ namespace Raft.Messages;
 
 /// <summary>
 /// The levels of the library. A group's level decides which formats its servers write, and what its entries mean, so that two
-/// releases can share it (docs/internals/membership.md, Levels).
+/// releases can share it (docs/internals/membership.md, Levels). Each change of a meaning or a format has a level of its own,
+/// whose constant says everything that differs from the level below. A level never changes once it is on the main branch.
 /// </summary>
 internal static class GroupLevel
 {
-    /// <summary>The level of 0.3.0, whose data and messages do not state it.</summary>
+    /// <summary>Level 1 is that of 0.3.0, whose data and messages do not state it.</summary>
     public const int First = 1;
 
-    /// <summary>The level from which a key is absent once its time has passed, and from which it can be incremented.</summary>
+    /// <summary>
+    /// From level 2 on, stored data states its level. A configuration has format 6, a snapshot's journal event 10, a bookmark 2,
+    /// and a replica's image 2. A backup's manifest has the property <c>level</c>, and is restored only into a group that has
+    /// at least that level. No entry changes its meaning.
+    /// </summary>
+    public const int Stated = 2;
+
+    /// <summary>
+    /// From level 3 on, a key is absent for reads, conditions and the quota as soon as its time has passed, and not only once
+    /// the leader has deleted it. Increments and deletions by prefix are applied, which a lower level takes for malformed. No
+    /// format changes.
+    /// </summary>
     public const int ExactExpiry = 3;
 
-    /// <summary>The level from which one command registers a lock's owner and acquires the lock.</summary>
+    /// <summary>
+    /// Also from level 3 on, one command registers a lock's owner and acquires the lock. A lower level ignores the first part,
+    /// and responds that the owner has expired.
+    /// </summary>
     public const int EnteringAcquire = 3;
 
     /// <summary>The highest level that this release supports.</summary>
     public const int Newest = 3;
 
-    /// <summary>The highest level that the previous release supports.</summary>
-    public const int OfPreviousRelease = 1;
+    /// <summary>
+    /// The highest level that the previous release, 0.4.0, supports. A command may raise a group up to it. Only an operator may
+    /// raise a group further, because that ends the way back.
+    /// </summary>
+    public const int OfPreviousRelease = 3;
 
     private static readonly (int Level, string Feature)[] Features =
     [
-        (ExactExpiry, "restores of backups from groups at a higher level"),
+        (Newest, "restores of backups from groups at a higher level"),
         (ExactExpiry, "increments of keys, deletions by prefix, and keys that are absent as soon as their time has passed"),
+        (EnteringAcquire, "locks over HTTP in one commit"),
     ];
 
     // Statuses compare their lists by reference.

@@ -1,9 +1,9 @@
 namespace Raft;
 
 /// <summary>
-/// A built-in state machine with commands that an earlier release lacks. The leader raises the group's level before it appends
-/// one. A leader of that earlier release appends it as it is, so below its <see cref="Command.Level"/> the state machine must
-/// treat the command exactly as that release does.
+/// A built-in state machine with commands that an earlier release lacks. The leader appends one only if the group has its level.
+/// A leader of that earlier release appends it as it is, so below its <see cref="Command.Level"/> the state machine must treat
+/// the command exactly as that release does.
 /// </summary>
 internal interface ILevelRule
 {

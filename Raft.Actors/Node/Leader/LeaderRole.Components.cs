@@ -65,7 +65,7 @@ internal sealed partial class LeaderRole
         Admission = new AdmissionController(state, output, machine, _leadership, proposals, validator, _evaluation, snapshots);
         Changes = new ConfigurationChanges(
             state, output, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
-        Levels = new LevelChanges(state, output, machine, Followers, _versionGate, Changes);
+        Levels = new LevelChanges(state, output, machine, _leadership, Followers, _versionGate, Changes);
         _suffrage = new SuffrageReconciler(state, output, Followers, Changes);
         Monitor = new FollowerMonitor(state, output, machine, health.Release, _leadership, Followers, observations);
         Clocks = new ClockComparison(state, output, _leadership, Followers, machine.Shared.GroupClock);

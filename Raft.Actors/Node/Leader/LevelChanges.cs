@@ -8,62 +8,95 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Raises the group's level (docs/internals/membership.md, Levels). That ends the way back to the previous release, so it
-/// happens only on request: an operator finishes the upgrade, or the application sends a command that needs the level.
+/// Raises the group's level (docs/internals/membership.md, Levels). A command may raise it as far as the previous release
+/// supports. A higher level ends the way back to that release, so only an operator may ask for it.
 /// </summary>
 internal sealed class LevelChanges(
-    NodeState state, NodeOutput output, StateMachineProxy machine, Followers followers, CommandVersionGate versions,
-    ConfigurationChanges changes)
+    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    CommandVersionGate versions, ConfigurationChanges changes)
 {
     /// <summary>The reason why the upgrade cannot be finished; null if it can, or is finished.</summary>
-    public string? Obstacle => FindObstacle(NewestOfAnyMember)?.Reason;
+    public string? Obstacle => NewestOfAnyMember > Level ? FindObstacle(NewestOfAnyMember)?.Reason : null;
+
+    private int Level => state.Configuration.Level;
 
     // A leader of the older release must not report an upgrade as finished while others run the newer one.
     private int NewestOfAnyMember => state.Configuration.Servers.Max(server => SupportedBy(server.Id)) ?? state.SupportedLevel;
 
+    /// <summary>
+    /// Whether an obstacle may end within a round trip: the followers have had no time to respond to a new leader, or an entry
+    /// that all later commands wait for anyway is not committed yet.
+    /// </summary>
+    private bool IsSettling => state.Now - leadership.StartedAt < 2 * state.Settings.HeartbeatInterval
+        || !leadership.Commitment.HasCommittedInTerm || !state.Configurations.IsLatestCommitted;
+
     /// <summary>Appends the newest level unless the group has it. Returns the refusal if it cannot.</summary>
-    public RaftFailure? Finish() => Raise(NewestOfAnyMember, static reason => new ConfigurationRefused(reason));
-
-    /// <summary>Appends the level that a command needs, unless the group has it. Returns the refusal if it cannot.</summary>
-    public RaftFailure? RaiseFor(Apply apply) =>
-        state.Configuration.Level < state.SupportedLevel && machine.Profile.LevelRule is { } rule
-            ? Raise(rule.LevelOf(apply.Decoded?.Value ?? apply.Command), static reason => new CommandNotSupported(reason))
-            : null;
-
-    private RaftFailure? Raise(int level, Func<string, RaftFailure> refuse)
+    public RaftFailure? Finish()
     {
-        var current = state.Configuration.Level;
-        if (level <= current)
+        if (NewestOfAnyMember <= Level || Raise(NewestOfAnyMember) is not var (obstacle, isTemporary))
         {
             return null;
         }
 
-        if (FindObstacle(level) is var (obstacle, isTemporary))
+        var reason = $"the group stays at level {Level}, because {obstacle}";
+        return isTemporary ? new Unavailable(reason) : new ConfigurationRefused(reason);
+    }
+
+    /// <summary>
+    /// Appends the level that a command needs, unless the group has it. Returns the refusal if it cannot. That is permanent,
+    /// because a client's later commands wait while it retries one.
+    /// </summary>
+    public RaftFailure? RaiseFor(Apply apply)
+    {
+        var needed = Level < state.SupportedLevel && machine.Profile.LevelRule is { } rule
+            ? rule.LevelOf(apply.Decoded?.Value ?? apply.Command)
+            : Level;
+        if (needed <= Level)
         {
-            var reason = $"the group stays at level {current}, because {obstacle}";
-            return isTemporary ? new Unavailable(reason) : refuse(reason);
+            return null;
+        }
+
+        if (needed > GroupLevel.OfPreviousRelease)
+        {
+            return Refuse("a higher one rules out a rollback of RaftAkka; once all servers are upgraded, run 'raftctl upgrade "
+                + "finish', or send FinishUpgrade");
+        }
+
+        return Raise(needed) switch
+        {
+            null => null,
+            (var obstacle, IsTemporary: true) when IsSettling => new Unavailable(Describe(obstacle)),
+            var (obstacle, _) => Refuse(obstacle),
+        };
+
+        string Describe(string cause) => $"the command needs level {needed}, but the group stays at {Level}, because {cause}";
+
+        CommandNotSupported Refuse(string cause) => new(Describe(cause)) { LacksLevel = true };
+    }
+
+    /// <summary>Appends a higher level. Returns the obstacle if it cannot.</summary>
+    private (string Reason, bool IsTemporary)? Raise(int level)
+    {
+        if (FindObstacle(level) is { } obstacle)
+        {
+            return obstacle;
         }
 
         if (changes.BlockedReason is { } blocked)
         {
-            return new Unavailable($"the group stays at level {current} for now: {blocked}");
+            return (blocked, IsTemporary: true);
         }
 
         output.Logger.Warning(
             "{Server} raised the group's level to {Level} (from {PreviousLevel}). From now on, a release of RaftAkka that does "
             + "not support it cannot run a server of this group",
-            state.Name, level, current);
+            state.Name, level, Level);
         changes.Append(state.Configuration.AtLevel(level));
         return null;
     }
 
     private (string Reason, bool IsTemporary)? FindObstacle(int level)
     {
-        if (level <= state.Configuration.Level)
-        {
-            return null;
-        }
-
         // Nonvoters count, because they store and apply the same entries.
         var members = state.Configuration.Servers;
         if (members.FirstOrDefault(server => SupportedBy(server.Id) < level) is { Id: var behind })

@@ -4,7 +4,7 @@ namespace Raft.Actors.Protocol.Stored;
 
 /// <summary>
 /// Stores a group's level with its command version, as one number with the levels above the first in its upper half. At the first
-/// level that number is the version, as 0.3.0 wrote it. At any other, 0.3.0 refuses it as too large.
+/// level that number is the version, as it was before <see cref="GroupLevel.Stated"/>.
 /// </summary>
 internal static class LevelFormat
 {

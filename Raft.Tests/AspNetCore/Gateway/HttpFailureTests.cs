@@ -34,6 +34,7 @@ public sealed class HttpFailureTests
         { new DeadlineExceeded(RaftOutcome.NotDone, 2, "no server responded"), 503, "notDone", true },
         { new CommandOutOfOrder("overtaken"), 503, "notDone", true },
         { new CommandNotSupported("n3 supports 0"), 503, "notDone", true },
+        { new CommandNotSupported("it needs level 4") { LacksLevel = true }, 409, "notDone", false },
         { new SessionExpired(7), 410, "unknown", false },
         { new SessionLimitReached("too many"), 503, "notDone", true },
         { new ResultNotRetained(7, 3, RaftOutcome.Unknown), 410, "unknown", false },

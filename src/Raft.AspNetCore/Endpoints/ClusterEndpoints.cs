@@ -63,7 +63,8 @@ internal static class ClusterEndpoints
         {
             cluster.Verdict,
             cluster.State,
-            Advice = local.SelectMany(static health => health.Advice.Values).Distinct(),
+            Advice = local.SelectMany(static health => health.Advice.Values).Distinct()
+                .Append(UpgradeProgress.Advise(cluster.Groups)).OfType<string>(),
             cluster.Weakest.Tolerance,
             LimitedBy = cluster.Weakest.Name,
             Server = self.Value,

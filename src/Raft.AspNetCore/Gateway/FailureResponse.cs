@@ -25,7 +25,7 @@ internal static class FailureResponse
         // The requested data no longer exists. A retry cannot succeed, regardless of the command's outcome.
         ChangesCompacted or SessionExpired or ResultNotRetained => StatusCodes.Status410Gone,
         SnapshotNotFound => StatusCodes.Status404NotFound,
-        ConfigurationRefused or SnapshotNotTaken or SkipRefused or CommandSkipped
+        ConfigurationRefused or SnapshotNotTaken or SkipRefused or CommandSkipped or CommandNotSupported { IsPermanent: true }
             or RestoreRefused { Outcome: RaftOutcome.NotDone }
             or LeadershipTransferFailed { Outcome: RaftOutcome.NotDone } => StatusCodes.Status409Conflict,
         StateMachineFailed or CommandFailed or WrongResultType => StatusCodes.Status500InternalServerError,

@@ -20,6 +20,9 @@ internal sealed record ReplayEnvironment(Func<ChangeFeed, IStateMachine> CreateM
 {
     public const string Remedy = "or replay in a process that is only a client (docs/reference/restores.md)";
 
+    /// <inheritdoc cref="ReplicaEnvironment.SupportedLevel"/>
+    public int SupportedLevel { get; init; } = GroupLevel.Newest;
+
     /// <summary>Returns why the replay must write no more to its disk, which a server may need too; null if it may.</summary>
     public string? FindDiskShortage() =>
         Path.GetDirectoryName(Directory) is { } parent && Disks.Measure(parent) is var (free, total)
@@ -194,7 +197,10 @@ internal sealed class ArchiveReplay : IAsyncDisposable
         return new ReplicaEnvironment(
             CreateMachine, RaftSerialization.CodecOf(_group.System), settings, noSnapshots, CreateStateDirectory, Failed: null,
             new ServerMetrics(settings.Group, settings.ServerId), files, FixedBuild: "replay", _resources,
-            new RepairSpace(0, null, files), feed, new SharedWithNode(), new TypedLayer(), ApplyClock: null);
+            new RepairSpace(0, null, files), feed, new SharedWithNode(), new TypedLayer(), ApplyClock: null)
+        {
+            SupportedLevel = _environment.SupportedLevel,
+        };
 
         IStateMachine CreateMachine()
         {

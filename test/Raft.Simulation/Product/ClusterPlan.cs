@@ -43,8 +43,11 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
     /// <summary>Whether a typed service gets commands just as a restore completes or a leadership transfer begins.</summary>
     public bool IsPipelined { get; init; }
 
-    /// <summary>Whether the servers begin with the previous release of the library (<see cref="LibraryUpgrade"/>).</summary>
-    public bool IsUpgraded { get; init; }
+    /// <summary>The level of the earlier release with which the servers begin; null if they begin with this one.</summary>
+    public int? FirstLevel { get; init; }
+
+    /// <summary>Whether the library is upgraded during the run (<see cref="LibraryUpgrade"/>).</summary>
+    public bool IsUpgraded => FirstLevel is not null;
 
     /// <summary>Whether the operator lets a restore save the state that it replaces, or passes <c>--no-save</c>.</summary>
     public bool SavesReplacedStates { get; init; }
@@ -120,7 +123,9 @@ internal sealed record ClusterPlan(int Servers, ServicePlan Group, IntegritySett
             IsArchived = SeededRandom.Stream(seed, "archive").Chance(0.3),
             StagesRaces = SeededRandom.Stream(seed, "races").Chance(0.1),
             IsPipelined = isPipelined,
-            IsUpgraded = SeededRandom.Stream(seed, "library").Chance(0.1),
+            FirstLevel = SeededRandom.Stream(seed, "library").Chance(0.1)
+                ? SeededRandom.Stream(seed, "first level").Pick(GroupLevel.First, LibraryUpgrade.Previous)
+                : null,
             SavesReplacedStates = SeededRandom.Stream(seed, "replaced states").Chance(0.3),
             FragileServers = random.Pick(1, 1, servers - 1),
             LogCacheBytes = random.Pick(500, 20_000, 64 << 20),

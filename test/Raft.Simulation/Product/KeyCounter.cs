@@ -28,7 +28,7 @@ internal sealed class KeyCounter(DictionaryService service, IReadOnlyList<RaftCl
         while (!Cluster.IsHealed)
         {
             await Cluster.DelayAsync(TimeSpan.FromSeconds(0.5));
-            if (Cluster.Library.MayUseNewCommands)
+            if (Cluster.Library.AreIncrementsSupported)
             {
                 await service.TryCallAsync(() => IncrementAsync(counters));
             }
@@ -63,7 +63,7 @@ internal sealed class KeyCounter(DictionaryService service, IReadOnlyList<RaftCl
         {
             Cluster.Report($"an increment was applied twice; the sum is {sum} after {_mayBeApplied} calls");
         }
-        else if (start > rewoundAt && !Cluster.Library.HasSeenNewest(service.Group))
+        else if (start > rewoundAt && !Cluster.Library.HasSeen(service.Group, GroupLevel.ExactExpiry))
         {
             Cluster.Report($"a new command was applied below its level; {service.Group}");
         }

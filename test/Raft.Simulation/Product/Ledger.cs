@@ -35,12 +35,12 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
     /// <summary>A command that throws.</summary>
     public const string PoisonCommand = "poison";
 
-    /// <summary>A command of the newest level. To the previous release it is one more tick of the timer.</summary>
+    /// <summary>A command of <see cref="LibraryUpgrade.Next"/>. To an earlier release it is a tick of the timer.</summary>
     public const string NewCommand = "new";
 
     public static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(12);
 
-    private readonly int _supportedLevel = replica is null ? GroupLevel.Newest : service.Cluster.Library.LevelOf(replica.Id);
+    private readonly int _supportedLevel = replica is null ? LibraryUpgrade.Next : service.Cluster.Library.LevelOf(replica.Id);
 
     public int SupportedVersion { get; } = replica?.Server.SupportedVersion ?? int.MaxValue;
 
@@ -50,7 +50,8 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
 
     public HashSet<IStateMachineSnapshot> OpenViews { get; } = [];
 
-    public int LevelOf(object command) => command is NewCommand ? _supportedLevel : GroupLevel.First;
+    public int LevelOf(object command) =>
+        command is NewCommand && _supportedLevel == LibraryUpgrade.Next ? LibraryUpgrade.Next : GroupLevel.First;
 
     public object? Apply(in Command command)
     {
@@ -64,12 +65,12 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         State = State with { Revision = command.Revision, Divergence = replica?.Divergence?.Id ?? State.Divergence };
         service.OnHeld(replica, State.Divergence);
         service.Cluster.Library.CheckCommand(replica, _supportedLevel, command);
-        if (State.NewCommands > 0 && command.Level < GroupLevel.Newest)
+        if (State.NewCommands > 0 && command.Level < LibraryUpgrade.Next)
         {
             service.Cluster.Report($"a state has the newer format below its level; {service.Name} {replica}");
         }
 
-        if (command is { Value: NewCommand, Level: GroupLevel.Newest })
+        if (command is { Value: NewCommand, Level: LibraryUpgrade.Next })
         {
             State = State with { NewCommands = State.NewCommands + 1 };
             return State.NewCommands;
@@ -124,7 +125,7 @@ internal class Ledger(LedgerService service, Replica? replica, SeededRandom rand
         var state = stream.ReadByte() == service.Encoding
             ? JsonSerializer.Deserialize<LedgerState>(stream)!
             : throw new InvalidDataException("the snapshot has another release's encoding");
-        if (state.NewCommands > 0 && _supportedLevel < GroupLevel.Newest)
+        if (state.NewCommands > 0 && _supportedLevel < LibraryUpgrade.Next)
         {
             service.Cluster.Report($"the previous release loaded a state in the newer format; {service.Name} {replica}");
         }

@@ -5,40 +5,45 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>
-/// Rolls a release of the library with newer formats out and back, and checks that a group writes them only on request. The
-/// previous release is the same code with a lower supported level.
+/// Rolls a release of the library with a higher level out and back, and checks that only an operator ends the way back. An
+/// earlier release is the same code with a lower supported level. Some groups begin at the first level, as if they were older
+/// than the previous release.
 /// </summary>
 internal sealed class LibraryUpgrade(SimulatedCluster cluster)
 {
-    private const int Previous = GroupLevel.OfPreviousRelease;
+    public const int Previous = GroupLevel.OfPreviousRelease;
+
+    /// <summary>The level of the release that is rolled out. Only the simulation has it, unless the library has one.</summary>
+    public const int Next = GroupLevel.Newest > Previous ? GroupLevel.Newest : Previous + 1;
 
     private static readonly TimeSpan RepairInterval = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<ServerId, int> _installed = [];
+    private readonly Dictionary<ServerId, int> _highestInstalled = [];
     private readonly Dictionary<ReplicaGroup, int> _levels = [];
     private readonly Dictionary<(ReplicaGroup Group, long Index, long Term), int> _commandLevels = [];
 
     // A request whose outcome is unknown may still succeed much later, so this never goes back.
-    private bool _isRequested;
+    private bool _isFinishRequested;
 
-    /// <summary>Whether the application may send commands that raise the level.</summary>
-    public bool MayUseNewCommands => !cluster.Plan.IsUpgraded || _isRequested;
+    /// <summary>Whether every server's release has increments, so that the application may send them.</summary>
+    public bool AreIncrementsSupported => cluster.Servers.All(server => LevelOf(server) >= GroupLevel.ExactExpiry);
 
-    private bool IsRaised => _levels.ContainsValue(GroupLevel.Newest);
+    private int FirstLevel => cluster.Plan.FirstLevel ?? GroupLevel.Newest;
+
+    private bool IsRaised => _levels.ContainsValue(Next);
 
     /// <summary>Returns the level that a server supports from its next start on.</summary>
-    public int LevelOf(ServerId server) =>
-        _installed.GetValueOrDefault(server, cluster.Plan.IsUpgraded ? Previous : GroupLevel.Newest);
+    public int LevelOf(ServerId server) => _installed.GetValueOrDefault(server, FirstLevel);
 
-    /// <summary>Returns whether a server of a group has had the newest level, even if it was not committed.</summary>
-    public bool HasSeenNewest(ReplicaGroup group) =>
-        !cluster.Plan.IsUpgraded || _levels.GetValueOrDefault(group) == GroupLevel.Newest;
+    /// <summary>Returns whether a server of a group has had a level, even if it was not committed.</summary>
+    public bool HasSeen(ReplicaGroup group, int level) => _levels.GetValueOrDefault(group, FirstLevel) >= level;
 
     /// <summary>Sometimes lets the groups begin in the middle of a deploy, when one voter has yet to be upgraded.</summary>
     public void DrawFirstReleases()
     {
         var random = SeededRandom.Stream(cluster.World.Seed, "first releases");
-        if (!cluster.Plan.IsUpgraded || !random.Chance(0.2))
+        if (cluster.Plan.FirstLevel != Previous || !random.Chance(0.4))
         {
             return;
         }
@@ -46,7 +51,7 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
         var last = cluster.Members[random.Next(cluster.Members.Count)];
         foreach (var server in cluster.Members.Where(server => server != last))
         {
-            _installed[server] = GroupLevel.Newest;
+            Select(server, Next);
         }
     }
 
@@ -58,7 +63,7 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
         }
     }
 
-    /// <summary>Rolls the release out, and then back, or asks for the new level. It may do either at the wrong time.</summary>
+    /// <summary>Rolls the release out, and then back, or finishes the upgrade. It may do either at the wrong time.</summary>
     public async Task RunAsync(StepRun run)
     {
         if (cluster.Coverage.Running.Contains("upgrade") || IsRaised)
@@ -69,19 +74,27 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
         run.Begin();
         if (run.Random.Chance(0.2))
         {
-            cluster.Spawn(() => RequestAsync(run), run.PickDuration());
+            cluster.Spawn(() => FinishOneAsync(run), run.PickDuration());
         }
 
-        await RoutineActions.RestartInTurnAsync(run, server => _installed[server] = GroupLevel.Newest);
+        cluster.Spawn(() => TryNewCommandsAsync(run), run.PickDuration());
+        if (!AreIncrementsSupported && run.Random.Chance(0.5))
+        {
+            await RoutineActions.RestartInTurnAsync(run, server => Select(server, Math.Max(Previous, LevelOf(server))));
+        }
+
+        await RoutineActions.RestartInTurnAsync(run, server => Select(server, Next));
+        await TryNewCommandsAsync(run);
         await run.WaitAsync();
         if (run.Random.Chance(0.5))
         {
-            await RequestAsync(run);
+            await FinishOneAsync(run);
+            await TryNewCommandsAsync(run);
         }
-        else if (!_isRequested && !IsRaised)
+        else if (!_isFinishRequested && !IsRaised)
         {
             cluster.Coverage.Count("library rolled back");
-            await RoutineActions.RestartInTurnAsync(run, server => _installed[server] = Previous);
+            await RoutineActions.RestartInTurnAsync(run, server => Select(server, Previous));
         }
 
         if (IsRaised && run.Random.Chance(0.5))
@@ -95,20 +108,14 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
     public void Install(ServerId server, int level)
     {
         cluster.Kill(server);
-        _installed[server] = level;
+        Select(server, level);
         cluster.Start(server);
     }
 
     public Task<Applied> FinishAsync(Service service)
     {
-        _isRequested = true;
+        _isFinishRequested = true;
         return service.Admin.RequestAsync<Applied>(new FinishUpgrade());
-    }
-
-    public Task<Applied> SendNewCommandAsync(Service service)
-    {
-        _isRequested = true;
-        return service.Admin.ApplyAsync(Ledger.NewCommand);
     }
 
     /// <summary>Checks the level and the format of a node's configuration.</summary>
@@ -133,16 +140,16 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
         }
 
         _levels[group] = configuration.Level;
-        if (configuration.Level > Previous)
+        if (configuration.Level > FirstLevel)
         {
             CheckRise(group, configuration, isNew);
         }
     }
 
-    /// <summary>Checks that data of the previous release's level has the format which that release reads.</summary>
+    /// <summary>Checks that data has the format of its level, which the releases with that level read.</summary>
     public void CheckFormat(Replica replica, StoredFormat format, byte version, int level)
     {
-        if (level == Previous && version != format.Oldest)
+        if (version != format.WrittenAt(level))
         {
             cluster.Report($"a newer format was written too early; {format} {version} on {replica.Group.Name} {replica}");
         }
@@ -167,47 +174,60 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
         }
     }
 
+    private void Select(ServerId server, int level)
+    {
+        _installed[server] = level;
+        _highestInstalled[server] = Math.Max(level, _highestInstalled.GetValueOrDefault(server));
+    }
+
     private void CheckRise(ReplicaGroup group, Configuration configuration, bool isNew)
     {
-        cluster.Coverage.Count(isNew ? "bootstrapped at the newest level" : "level raised", group.Name);
-        if (!isNew && !_isRequested)
+        var level = configuration.Level;
+        cluster.Coverage.Count(
+            isNew ? "bootstrapped at a higher level" : _isFinishRequested ? "level raised" : "level raised by a command",
+            group.Name);
+        if (!isNew && !_isFinishRequested && level > Previous)
         {
-            cluster.Report($"the level rose although nobody asked for it; {group}");
+            cluster.Report($"the level rose although no operator asked for it; {group}");
         }
 
         // A server that was rolled back a moment ago may still be known by its earlier announcement.
-        if (configuration.Servers.FirstOrDefault(server => !_installed.ContainsKey(server.Id)) is { } behind)
+        if (configuration.Servers.FirstOrDefault(server => _highestInstalled.GetValueOrDefault(server.Id) < level) is { } behind)
         {
             cluster.Report($"the level rose although a member runs the previous release; {behind.Id} in {group}");
         }
     }
 
-    /// <summary>Finishes a group's upgrade as an operator, or sends its new command as an application.</summary>
-    private async Task RequestAsync(StepRun run)
+    private async Task FinishOneAsync(StepRun run) => await cluster.TryAsync(FinishAsync(run.Pick(cluster.Services)!));
+
+    /// <summary>Sends a ledger its new command, as an application does that knows nothing of levels.</summary>
+    private async Task TryNewCommandsAsync(StepRun run)
     {
-        var service = run.Pick(cluster.Services)!;
-        if (service is DictionaryService && run.Random.Chance(0.7))
+        if (run.Pick(cluster.Services.OfType<LedgerService>().ToList()) is not { } service)
         {
-            // From now on, its counter is incremented.
-            _isRequested = true;
             return;
         }
 
-        if (service is not LedgerService || run.Random.Chance(0.3))
+        // Only a leader of an earlier release may take the command for something else.
+        var wasUpgraded = IsUpgraded();
+        var applying = service.Admin.ApplyAsync(Ledger.NewCommand);
+        if (await cluster.TryAsync(applying))
         {
-            await cluster.TryAsync(FinishAsync(service));
-            return;
+            if (wasUpgraded && IsUpgraded() && (await applying).Result is null)
+            {
+                cluster.Report($"a new command was applied below its level; {service.Group}");
+            }
+        }
+        else if (applying.Exception?.InnerException is RaftRequestException { Failure: CommandNotSupported refusal })
+        {
+            cluster.Coverage.Count("command refused for its level", service.Name);
+            if (!refusal.IsPermanent)
+            {
+                cluster.Report($"a command whose level cannot be had was retried; {service.Group}");
+            }
         }
 
-        // Only a leader of the previous release may take the command for something else.
-        var isUpgraded = cluster.Servers.All(server => LevelOf(server) == GroupLevel.Newest);
-        var applying = SendNewCommandAsync(service);
-        if (await cluster.TryAsync(applying) && isUpgraded && (await applying).Result is null && IsStillUpgraded())
-        {
-            cluster.Report($"a new command was applied below its level; {service.Group}");
-        }
-
-        bool IsStillUpgraded() => cluster.Servers.All(server => LevelOf(server) == GroupLevel.Newest);
+        bool IsUpgraded() => cluster.Servers.All(server => LevelOf(server) == Next);
     }
 
     private bool IsRecoveringAboveItsRelease(Service service) => service.IsRecovering
@@ -226,12 +246,12 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
                 continue;
             }
 
-            foreach (var server in cluster.Servers.Where(server => LevelOf(server) == Previous))
+            foreach (var server in cluster.Servers.Where(server => LevelOf(server) < Next))
             {
-                Install(server, GroupLevel.Newest);
+                Install(server, Next);
             }
 
-            foreach (var service in cluster.Services.Where(static one => one.Group.Leader?.Node?.Configuration.Level == Previous))
+            foreach (var service in cluster.Services.Where(static one => one.Group.Leader?.Node?.Configuration.Level < Next))
             {
                 cluster.Spawn(() => cluster.TryAsync(FinishAsync(service)));
             }

@@ -17,9 +17,7 @@ internal sealed class LockRelay(LockService service, CoordinationClient first, I
 
     private SimulatedCluster Cluster => service.Cluster;
 
-    private bool HasNotifications => Cluster.Servers.All(server => Cluster.Library.LevelOf(server) == GroupLevel.Newest);
-
-    public string? FindStalled() => _wasPrompt || !HasNotifications ? null : "a released lock reaches its next waiter late";
+    public string? FindStalled() => _wasPrompt ? null : "a released lock reaches its next waiter late";
 
     public void Start() => Cluster.Spawn(async () =>
     {

@@ -41,9 +41,7 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
         Task<CoordinationResult> SendAsync(CoordinationCommand command) => group.ApplyAsync(command, TimeToLive, default);
     }
 
-    // The previous release publishes nothing, so its servers lose every notification.
-    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) =>
-        new Coordinator(replica is not null && Cluster.Library.LevelOf(replica.Id) < GroupLevel.Newest ? null : feed);
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new Coordinator(feed);
 
     protected override void StartClients()
     {

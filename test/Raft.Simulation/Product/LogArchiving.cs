@@ -255,7 +255,10 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
         // A ledger on disk has another class where it belongs to no replica.
         var name = service is LedgerService { IsDurable: true } ? nameof(DurableLedger) : settings.StateMachineName;
-        return new ReplayEnvironment(newMachine, settings with { StateMachineName = name }, Directory: null);
+        return new ReplayEnvironment(newMachine, settings with { StateMachineName = name }, Directory: null)
+        {
+            SupportedLevel = LibraryUpgrade.Next,
+        };
     }
 
     private async Task WatchAsync()

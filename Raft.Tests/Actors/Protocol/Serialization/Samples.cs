@@ -427,6 +427,7 @@ internal static class Samples
         {
             Upgrade = new(1, 2, CanRollBack: true) { Waiting = ["increments"], Obstacle = "n2 is down" },
         }),
+        ("CommandNotSupported/level", new CommandNotSupported("it needs level 4") { LacksLevel = true }),
         ("RaftStatus/new-group", CheckedStatus() with
         {
             NewGroup = new(NeedsInit: true, "/data/bank/n1", "memory"),
