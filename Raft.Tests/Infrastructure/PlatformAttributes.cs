@@ -33,4 +33,5 @@ internal static class SkipReason
     public const string SymbolicLinks = "creating a symbolic link requires a privilege on Windows";
     public const string DeletesOpenDatabase = "Windows refuses to delete an open SQLite database";
     public const string DamagesOpenSegment = "Windows lets only the journal write to an open segment";
+    public const string TimeZoneNames = "without ICU, Windows does not know the IANA names of time zones";
 }

@@ -8,6 +8,9 @@ namespace Raft.Tests.Processes;
 /// <summary>A folder with samples of everything that one release writes (docs/internals/recorded-releases.md).</summary>
 internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
 {
+    /// <summary>The earliest release that has a recording. Its groups are at level 1.</summary>
+    public const string FirstVersion = "0.3.0";
+
     private const string SessionKey = "by-a-session";
 
     private static readonly RaftMessageSerializer Serializer = new(null!, Samples.Codec);

@@ -44,6 +44,10 @@ internal static class StoredFormats
     public static readonly StoredFormat RestoreUpload =
         new("the upload of a restore", oldest: 1, written: 1) { IsImplicit = true };
 
+    /// <summary>ArchiveRecordFile in Raft.Backups. A server that cannot read this hint starts without it.</summary>
+    public static readonly StoredFormat ArchiveRecord =
+        new("a server's record of the log archive", oldest: 1, written: 1) { IsImplicit = true };
+
     // The log.
 
     /// <summary>JournalFormat, with the entries of EntryFormat.</summary>

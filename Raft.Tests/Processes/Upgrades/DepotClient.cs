@@ -52,6 +52,15 @@ internal sealed class DepotClient(Uri address) : IDisposable
 
     public Task AwaitReadinessAsync() => Poll.UntilPassedAsync(() => SendAsync("GET /raft/health/ready"));
 
+    /// <summary>Waits until each group has a leader, and requires all of them to wait for <c>init</c>.</summary>
+    public Task AwaitWaitingGroupsAsync() => Poll.UntilPassedAsync(async () =>
+    {
+        var waiting = (await ReadAsync("GET /raft/cluster"))["groups"]!.AsArray()
+            .Where(static group => (bool)group!["isAwaitingRestore"]!)
+            .Select(static group => (string?)group!["name"]);
+        Assert.Equivalent(Groups, waiting, strict: true);
+    });
+
     /// <summary>Waits until the outbox has delivered a notice, and returns the row that its handler has written.</summary>
     public async Task<Delivery> AwaitDeliveryAsync(string id) => (await Poll.ReadUntilAsync(
         async () => JsonSerializer.Deserialize<Delivery>(await SendAsync($"GET /deliveries/{id}")),

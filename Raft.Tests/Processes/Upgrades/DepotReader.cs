@@ -1,5 +1,7 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using DepotSample;
 using Npgsql;
 using Raft.Tests.Infrastructure;
 
@@ -9,22 +11,26 @@ namespace Raft.Tests.Processes.Upgrades;
 internal sealed class DepotReader(DepotRecording recording)
 {
     /// <summary>Starts a server from a recorded directory, and lets it finish the work that was pending there.</summary>
-    /// <param name="provider">The storage provider.</param>
+    /// <param name="name">A storage provider, or <see cref="DepotRecording.FirstLevel"/>.</param>
     /// <param name="directory">Receives the server's files in <c>data</c>, and its archive in <c>store</c>.</param>
     /// <param name="database">The connection string of an empty database, for PostgreSQL.</param>
-    public async Task OpenServerAsync(string provider, TemporaryDirectory directory, string database = "")
+    public async Task OpenServerAsync(string name, TemporaryDirectory directory, string database = "")
     {
-        var (data, facts) = (directory["data"], recording.FactsOf(provider));
-        await recording.UnpackAsync(provider, data);
-        DataTarball.DeleteOrigins(data);
+        var (data, facts) = (directory["data"], recording.FactsOf(name));
+        var provider = name == DepotRecording.FirstLevel ? "files" : name;
+        await UnpackServerAsync(name, data);
 
         // A restore during the recording has saved the state that it replaced there.
         var quarantined = ListQuarantined(data);
-        string[] settings = provider == "postgres"
-            ? await LoadDumpAsync(data, database)
-            : await UnpackArchiveAsync(provider == "files" ? "encrypted" : "compressed", directory["store"]);
+        var settings = await (name switch
+        {
+            "postgres" => LoadDumpAsync(data, database),
+            "files" => UnpackArchiveAsync("encrypted", directory["store"]),
+            "sqlite" => UnpackArchiveAsync("compressed", directory["store"]),
+            _ => UnpackArchiveAsync(name, directory["store"]),
+        });
         await using var server = await DepotServer.StartAsync(
-            data, DepotRecording.ServerOf(provider), [$"Storage:Provider={provider}", .. settings]);
+            data, DepotRecording.ServerOf(name), [$"Storage:Provider={provider}", .. settings]);
         await server.AwaitReadinessAsync();
 
         await server.AssertResponsesAsync(facts.Server);
@@ -38,6 +44,12 @@ internal sealed class DepotReader(DepotRecording recording)
         }
 
         await DepotRecorder.TakeSnapshotsAsync(server.Client);
+        foreach (var (request, status) in facts.Server.Where(static fact => fact.Value is JsonObject))
+        {
+            // The recording of 0.3.0 states no level.
+            Assert.Equal((int?)status!["level"] ?? GroupLevel.First, (int)(await server.Client.ReadAsync(request))["level"]!);
+        }
+
         Assert.Equal(quarantined, ListQuarantined(data));
         Assert.Empty(server.Errors);
 
@@ -46,6 +58,77 @@ internal sealed class DepotReader(DepotRecording recording)
             .. Directory.GetFileSystemEntries(data, "*", SearchOption.AllDirectories)
                 .Where(static path => path.Contains("quarantine", StringComparison.Ordinal))
                 .Order(StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>Starts the server whose groups wait for <c>init</c>, and then lets them serve.</summary>
+    public async Task InitializeWaitingServerAsync()
+    {
+        using var directory = new TemporaryDirectory();
+        await UnpackServerAsync(DepotRecording.Waiting, directory.Path);
+        await using var server =
+            await DepotServer.StartAsync(directory.Path, DepotRecording.ServerOf(DepotRecording.Waiting), "AutoInit=false");
+
+        await server.Client.AwaitWaitingGroupsAsync();
+        await server.AssertResponsesAsync(recording.FactsOf(DepotRecording.Waiting).Server);
+        Assert.Equal(503, (await server.Client.TrySendAsync("GET /raft/health/ready")).Status);
+        var refusal = await server.Client.TrySendAsync("POST /raft/locks/early?owner=ann");
+        Assert.Contains("raftctl init", refusal.Text, StringComparison.Ordinal);
+
+        await server.RunAsync("init", "--force");
+
+        await server.Client.AwaitReadinessAsync();
+        await server.Client.SendAsync("POST /raft/locks/early?owner=bob");
+        foreach (var feature in new[] { "orders", "ledger", "prices", "counters", "accounts" })
+        {
+            Assert.Equal(await server.Client.SendAsync($"POST /{feature}/a"), await server.Client.SendAsync($"GET /{feature}/a"));
+        }
+
+        Assert.Empty(server.Errors);
+    }
+
+    /// <summary>Starts the server that has saved replaced states, and restores those.</summary>
+    public async Task UndoRestoreAsync()
+    {
+        using var directory = new TemporaryDirectory();
+        await UnpackServerAsync(DepotRecording.Replaced, directory.Path);
+        var saved = Directory.GetFiles(directory.Path, "replaced-*", SearchOption.AllDirectories);
+        await using var server = await DepotServer.StartAsync(directory.Path, DepotRecording.ServerOf(DepotRecording.Replaced));
+        await server.AwaitReadinessAsync();
+        Assert.Empty(await server.Client.SendAsync("GET /ledger/b1"));
+
+        foreach (var file in saved)
+        {
+            await server.RunAsync("backup", "restore", file, "--yes");
+        }
+
+        await AssertContentsAsync(server, recording.FactsOf(DepotRecording.Replaced).Contents);
+    }
+
+    /// <summary>Requires the timers outside UTC to be stored with the next runs that this build would give them.</summary>
+    public async Task CheckZonedTimersAsync()
+    {
+        using var directory = new TemporaryDirectory();
+        await UnpackServerAsync("files", directory.Path);
+        await using var server = await DepotServer.StartAsync(directory.Path, DepotRecording.ServerOf("files"));
+        await server.AwaitReadinessAsync();
+
+        var recorded = ZonedTimersIn(recording.FactsOf("files").Contents["GET /raft/timers"]!);
+        DepotServer.AssertHas(recorded, ZonedTimersIn(await server.Client.ReadAsync("GET /raft/timers")), "timers");
+        Assert.NotEmpty(recorded);
+        Assert.All(recorded, static timer =>
+        {
+            var (cron, zone, setAt) = timer!["body"].Deserialize<Remind>()!;
+            Assert.Equal(
+                ((DateTimeOffset)timer["dueAt"]!).ToUnixTimeMilliseconds(),
+                new Recurrence(cron, zone, MissedRuns.RunOnce).FindNext(setAt.ToUnixTimeMilliseconds()));
+        });
+
+        static JsonArray ZonedTimersIn(JsonNode response) =>
+        [
+            .. response["groups"]![0]!["next"]!.AsArray()
+                .Where(static timer => (string?)timer!["type"] == typeof(Remind).FullName)
+                .Select(static timer => timer!.DeepClone()),
         ];
     }
 
@@ -111,6 +194,11 @@ internal sealed class DepotReader(DepotRecording recording)
 
         contents["GET /raft/timers"]!["groups"]![0]!["isCopy"] = true;
         contents["GET /raft/outbox"]!["groups"]![0]!["isCopy"] = true;
+        await AssertContentsAsync(server, contents);
+    }
+
+    private static async Task AssertContentsAsync(DepotServer server, JsonObject contents)
+    {
         await server.AwaitReadinessAsync();
         await server.AssertResponsesAsync(contents);
         await AssertMessagesArriveAsync(server, contents);
@@ -123,6 +211,8 @@ internal sealed class DepotReader(DepotRecording recording)
     /// </summary>
     private static async Task AssertTimersFireAsync(DepotServer server)
     {
+        // These are overdue once the recording is some months old, and Windows does not know the names of their zones.
+        await server.Client.SendAsync("POST /raft/timers/drop?prefix=zoned/");
         await server.Client.SendAsync("POST /raft/timers/resume");
         await server.Client.SendAsync("POST /raft/timers/retry?parked=true");
         Assert.Equal(1, (await server.Client.AwaitDeliveryAsync("unshipped")).Shipments);
@@ -143,10 +233,16 @@ internal sealed class DepotReader(DepotRecording recording)
         }
     }
 
+    private async Task UnpackServerAsync(string name, string data)
+    {
+        await recording.UnpackAsync(name, data);
+        DataTarball.DeleteOrigins(data);
+    }
+
     private async Task<string[]> UnpackArchiveAsync(string kind, string store)
     {
         await recording.UnpackAsync($"archive-{kind}", store);
-        return [$"Backup:Url={store}", $"Backup:EncryptionKey={(kind == "encrypted" ? DepotRecording.Key : "")}"];
+        return [$"Backup:Url={store}", $"Backup:EncryptionKey={(kind == "compressed" ? "" : DepotRecording.Key)}"];
     }
 
     private static async Task<string[]> LoadDumpAsync(string data, string database)

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Npgsql;
 using Raft.Actors.Storage.Segments;
@@ -12,8 +11,7 @@ namespace Raft.Tests.Processes.Upgrades;
 /// </summary>
 internal sealed class DepotRecorder(Release release, DepotRecording recording, ITestOutputHelper output) : IDisposable
 {
-    // A server that replays the recorded log tries these addresses, so they must be ones that nothing else uses.
-    private readonly HostGroup _group = new(output, static number => $"127.31.90.{number}", release.AsDepot);
+    private readonly HostGroup _group = CreateGroup(release, output);
     private readonly PostgresFixture _postgres = new(allowExternalServer: false);
 
     public async Task RecordAsync()
@@ -49,8 +47,25 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         _postgres.Dispose();
     }
 
-    /// <summary>Writes something with every feature. Afterwards, nothing changes by itself.</summary>
-    private static async Task WriteRoundAsync(DepotClient depot, string round)
+    // A server that replays the recorded log tries these addresses, so they must be ones that nothing else uses.
+    public static HostGroup CreateGroup(Release release, ITestOutputHelper output) =>
+        new(output, static number => $"127.31.90.{number}", release.AsDepot);
+
+    /// <summary>Returns the variables that every recorded server has.</summary>
+    public static ImmutableDictionary<string, string> EnvironmentOf(HostGroup group, HostProcess host) =>
+        DepotClient.EnvironmentOf(group, host).SetItems(new Dictionary<string, string>
+        {
+            ["Raft__Storage__SegmentSize"] = "64KiB",
+            ["Raft__Snapshots__ThresholdApplyTime"] = "0s",
+            ["Raft__Timers__MaxAttempts"] = "1",
+            ["Raft__ApplyOnFollower"] = "forward",
+
+            // Each of these entries would be an object of the archive.
+            ["Raft__LogTimeInterval"] = "1m",
+        });
+
+    /// <summary>Writes something with every feature of level 1. Afterwards, nothing changes by itself.</summary>
+    public static async Task WriteRoundAsync(DepotClient depot, string round)
     {
         foreach (var feature in new[] { "orders", "ledger", "prices", "accounts" })
         {
@@ -75,7 +90,18 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         });
     }
 
-    private static async Task<string> OpenSessionAsync(DepotClient depot)
+    /// <summary>Sends the commands that a group at level 1 does not have.</summary>
+    private static async Task CountStockAsync(DepotClient depot, string round)
+    {
+        const string Stock = "/raft/kv?dictionary=stock";
+        await depot.SendAsync($"POST {Stock}&key={round}&add=5");
+        await depot.SendAsync($"POST {Stock}&key={round}&add=-7");
+        await depot.SendAsync($"POST {Stock}&key={round}-expiring&add=3&ttl-ms=86400000");
+        await depot.SendAsync($"POST {Stock}&key={round}-deleted&add=1");
+        await depot.SendAsync($"DELETE {Stock}&prefix={round}-del");
+    }
+
+    public static async Task<string> OpenSessionAsync(DepotClient depot)
     {
         var request = $"POST /sessions/{await depot.SendAsync("POST /sessions")}";
         await depot.SendAsync(request);
@@ -95,20 +121,13 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
     {
         foreach (var (host, provider) in _group.Hosts.Zip(DepotRecording.Providers))
         {
-            host.SetEnvironment(DepotClient.EnvironmentOf(_group, host).SetItems(new Dictionary<string, string>
+            host.SetEnvironment(EnvironmentOf(_group, host).SetItems(new Dictionary<string, string>
             {
                 ["Raft__Storage__Provider"] = provider,
                 ["Raft__Storage__ConnectionString"] = provider == "postgres" ? _postgres.ConnectionString : "",
-                ["Raft__Storage__SegmentSize"] = "64KiB",
                 ["Raft__Backup__Url"] = _group.Path("encrypted"),
                 ["Raft__Backup__EncryptionKey"] = DepotRecording.Key,
                 ["Raft__StateMachine__MaxVersion"] = "0",
-                ["Raft__Snapshots__ThresholdApplyTime"] = "0s",
-                ["Raft__Timers__MaxAttempts"] = "1",
-                ["Raft__ApplyOnFollower"] = "forward",
-
-                // Each of these entries would be an object of the archive.
-                ["Raft__LogTimeInterval"] = "1m",
             }));
             host.Start();
         }
@@ -144,7 +163,7 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         host.SetEnvironment(provider == "files" ? environment : environment
             .Remove("Raft__Backup__EncryptionKey")
             .SetItem("Raft__Backup__Url", provider == "sqlite" ? _group.Path("compressed") : "none"));
-        await RecoverAsync(host, self, provider);
+        await release.RunAsync(host, "offline", "recover", "--servers", self, "--yes", "--all-groups");
     }
 
     private async Task RunAloneAsync(HostProcess host, string provider)
@@ -166,6 +185,7 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
 
         // SQLite's server keeps the snapshots that the leader has sent, so its log has the recovery and the migration.
         await WriteRoundAsync(depot, "c");
+        await CountStockAsync(depot, "c");
         List<string> sessions = [await OpenSessionAsync(depot)];
         if (provider != "sqlite")
         {
@@ -185,31 +205,13 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
             await WriteBackupsAsync(host);
         }
 
-        var facts = await ReadFactsAsync(depot, sessions);
-        await File.WriteAllTextAsync(recording[$"{provider}.json"], JsonSerializer.Serialize(facts, DepotRecording.Json) + "\n");
+        await recording.WriteFactsAsync(provider, await ReadFactsAsync(depot, ["a", "b", "c", "d"], sessions));
         if (provider != "postgres")
         {
             await Poll.UntilPassedAsync(() => release.RunAsync(host, "archive", "verify"));
         }
 
         host.Kill();
-    }
-
-    private async Task RecoverAsync(HostProcess host, string self, string provider)
-    {
-        string[] recover = ["offline", "recover", "--servers", self, "--yes"];
-        if (provider != "postgres")
-        {
-            await release.RunAsync(host, [.. recover, "--all-groups"]);
-            return;
-        }
-
-        // In 0.3.0, --all-groups finds no group whose journal is in PostgreSQL.
-        foreach (var group in DepotClient.Groups.Reverse())
-        {
-            host.SetEnvironment(host.Options.Environment.SetItem("Raft__Group", group));
-            await release.RunAsync(host, recover);
-        }
     }
 
     private static async Task CloseTimelinesAsync(DepotClient depot)
@@ -235,6 +237,7 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
     private async Task WriteTailAsync(HostProcess host, DepotClient depot)
     {
         await WriteRoundAsync(depot, "d");
+        await CountStockAsync(depot, "d");
         var poison = depot.TrySendAsync("POST /ledger/poison");
         var failure = await Poll.ReadUntilAsync(
             async () => await depot.TrySendAsync("GET /raft/groups/ledger/status") is { Status: 200 } status
@@ -247,9 +250,9 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         await depot.AwaitReadinessAsync();
 
         await release.RunAsync(host, "backup", "create", "ledger.raftbackup", "--group", "ledger");
-        string[] replace = release == Release.Current ? ["--replace", $"{(await depot.StatusAsync("copy"))["identity"]}"] : [];
+        var copy = $"{(await depot.StatusAsync("copy"))["identity"]}";
         await release.RunAsync(
-            host, ["backup", "restore", "ledger.raftbackup", "--from", "ledger", "--group", "copy", "--yes", .. replace]);
+            host, "backup", "restore", "ledger.raftbackup", "--from", "ledger", "--group", "copy", "--yes", "--replace", copy);
 
         // A dry run leaves its upload beside the entities' database, until their next checkpoint.
         await release.RunAsync(host, "backup", "create", "entities.raftbackup", "--group", "entities");
@@ -267,8 +270,7 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         await release.RunAsync(host, "backup", "create", recording["encrypted.raftbackup"]);
         var environment = host.Options.Environment;
         host.SetEnvironment(environment.Remove("Raft__Backup__EncryptionKey"));
-        string[] unencrypted = release == Release.Current ? ["--unencrypted"] : [];
-        await release.RunAsync(host, ["backup", "create", recording["compressed.raftbackup"], .. unencrypted]);
+        await release.RunAsync(host, "backup", "create", recording["compressed.raftbackup"], "--unencrypted");
         host.SetEnvironment(environment);
 
         using var http = new HttpClient();
@@ -279,13 +281,12 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         await File.WriteAllTextAsync(recording["tables.jsonl"], await release.RunAsync(host, "table", "export"));
     }
 
-    private static async Task<DepotFacts> ReadFactsAsync(DepotClient depot, List<string> sessions)
+    public static async Task<DepotFacts> ReadFactsAsync(DepotClient depot, string[] rounds, List<string> sessions)
     {
-        string[] rounds = ["a", "b", "c", "d"];
         string[] ids = [.. rounds.SelectMany(static round => new[] { $"{round}1", $"{round}2" })];
         var contents = await ReadAllAsync(
         [
-            "GET /orders", "GET /ledger", "GET /copy", "GET /prices", "GET /accounts",
+            "GET /orders", "GET /ledger", "GET /copy", "GET /prices", "GET /stock", "GET /accounts",
             "GET /raft/timers", "GET /raft/outbox", "GET /raft/entities", "GET /raft/entities/events",
             .. rounds.SelectMany(static round => new[] { $"GET /locks/{round}", $"GET /locks/{round}1" }),
             .. rounds.Select(static round => $"GET /counters/{round}"),
@@ -295,14 +296,7 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
             .. ids.Select(static id => $"POST /orders/{id}"),
         ]);
         var server = await ReadAllAsync([.. ids.Select(static id => $"GET /prices/{id}"), .. sessions]);
-        foreach (var group in DepotClient.Groups)
-        {
-            var status = await depot.StatusAsync(group);
-            string[] lasting = ["identity", "journal", "stateMachineVersion", "leaderMetadata", "snapshot"];
-            server[$"GET /raft/groups/{group}/status"] =
-                new JsonObject(lasting.Select(name => KeyValuePair.Create(name, status[name]?.DeepClone())));
-        }
-
+        await AddStatusesAsync(server, depot, "stateMachineVersion", "leaderMetadata", "snapshot");
         return new DepotFacts(contents, server);
 
         async Task<JsonObject> ReadAllAsync(string[] requests)
@@ -314,6 +308,18 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
             }
 
             return responses;
+        }
+    }
+
+    /// <summary>Adds each group's identity and level, and further properties of its status, to the responses.</summary>
+    public static async Task AddStatusesAsync(JsonObject responses, DepotClient depot, params string[] properties)
+    {
+        string[] lasting = ["identity", "journal", "level", .. properties];
+        foreach (var group in DepotClient.Groups)
+        {
+            var status = await depot.StatusAsync(group);
+            responses[$"GET /raft/groups/{group}/status"] =
+                new JsonObject(lasting.Select(name => KeyValuePair.Create(name, status[name]?.DeepClone())));
         }
     }
 }

@@ -18,21 +18,38 @@ internal sealed record DepotRecording(string Folder)
     /// <summary>The name of PostgreSQL's dump, in the data directory of its server.</summary>
     public const string Dump = "dump.sql";
 
+    /// <summary>The name of the server that has stayed at level 1, and of its archive.</summary>
+    public const string FirstLevel = "level-1";
+
+    /// <summary>The name of the server whose groups wait for <c>init</c>.</summary>
+    public const string Waiting = "waiting";
+
+    /// <summary>The name of the server that has saved the states which a restore replaced.</summary>
+    public const string Replaced = "replaced";
+
     /// <summary>The storage providers of the servers n1, n2 and n3.</summary>
     public static readonly string[] Providers = ["files", "sqlite", "postgres"];
 
-    public static readonly JsonSerializerOptions Json =
+    private static readonly JsonSerializerOptions Json =
         new() { WriteIndented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public string this[string file] => Path.Combine(Folder, file);
 
     public static DepotRecording Of(string version) => new(Path.Combine(RecordedRelease.Root, version, "depot"));
 
-    public static string ServerOf(string provider) => $"n{Array.IndexOf(Providers, provider) + 1}";
+    /// <summary>Returns the ID of a recorded server.</summary>
+    public static string ServerOf(string name) => name switch
+    {
+        "sqlite" or Replaced => "n2",
+        "postgres" or Waiting => "n3",
+        _ => "n1",
+    };
 
     public Task UnpackAsync(string tarball, string directory) =>
         DataTarball.UnpackAsync(this[$"{tarball}.tar.gz"], Directory.CreateDirectory(directory).FullName);
 
-    public DepotFacts FactsOf(string provider) =>
-        JsonSerializer.Deserialize<DepotFacts>(File.ReadAllText(this[$"{provider}.json"]))!;
+    public DepotFacts FactsOf(string name) => JsonSerializer.Deserialize<DepotFacts>(File.ReadAllText(this[$"{name}.json"]))!;
+
+    public Task WriteFactsAsync(string name, DepotFacts facts) =>
+        File.WriteAllTextAsync(this[$"{name}.json"], JsonSerializer.Serialize(facts, Json) + "\n");
 }

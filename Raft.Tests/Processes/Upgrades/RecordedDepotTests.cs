@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Stored;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes.Upgrades;
@@ -6,6 +7,9 @@ namespace Raft.Tests.Processes.Upgrades;
 public sealed class RecordedDepotTests
 {
     public static TheoryData<string> Versions => [.. RecordedRelease.Versions];
+
+    /// <summary>The versions after the first, whose recordings have more parts.</summary>
+    public static TheoryData<string> LaterVersions => [.. RecordedRelease.Versions.Except([RecordedRelease.FirstVersion])];
 
     public static TheoryData<string, string> Cases(params string[] kinds)
     {
@@ -30,8 +34,44 @@ public sealed class RecordedDepotTests
         // The group is still at the level of the recorded release, which must be able to start from these files.
         var (written, recorded) = (await StoredSamples.OfDirectoryAsync(directory.Path), await StoredSamples.OfAsync(recording));
         Assert.Empty(written.Unclaimed);
+
+        // 0.3.0 has no record of the archive, and ignores that file.
+        recorded.Versions.Add((StoredFormats.ArchiveRecord, StoredFormats.ArchiveRecord.Oldest));
         Assert.Subset(recorded.Versions, written.Versions);
     }
+
+    [Theory]
+    [MemberData(nameof(LaterVersions))]
+    public async Task Server_whose_upgrade_a_release_has_not_finished_stays_at_level_1_with_all_its_data(string version)
+    {
+        using var directory = new TemporaryDirectory();
+
+        await new DepotReader(DepotRecording.Of(version)).OpenServerAsync(DepotRecording.FirstLevel, directory);
+
+        var written = await StoredSamples.OfDirectoryAsync(directory.Path);
+        Assert.Empty(written.Unclaimed);
+        Assert.All(written.Versions, static sample => Assert.Equal(sample.Format.WrittenAt(GroupLevel.First), sample.Version));
+    }
+
+    [Theory]
+    [MemberData(nameof(LaterVersions))]
+    public Task New_groups_of_a_release_keep_waiting_and_serve_after_init(string version) =>
+        new DepotReader(DepotRecording.Of(version)).InitializeWaitingServerAsync();
+
+    [Theory]
+    [MemberData(nameof(LaterVersions))]
+    public Task States_that_a_release_saved_before_a_restore_undo_it(string version) =>
+        new DepotReader(DepotRecording.Of(version)).UndoRestoreAsync();
+
+    [UnixTheory(SkipReason.TimeZoneNames)]
+    [MemberData(nameof(LaterVersions))]
+    public Task Timers_of_a_release_outside_UTC_keep_their_next_runs(string version) =>
+        new DepotReader(DepotRecording.Of(version)).CheckZonedTimersAsync();
+
+    [Theory]
+    [MemberData(nameof(LaterVersions))]
+    public Task Hyperion_commands_of_a_release_replay_with_their_values(string version) =>
+        RecordedHyperion.ReadAsync(Path.Combine(RecordedRelease.Root, version));
 
     [Theory]
     [MemberData(nameof(Cases), new object[] { new[] { "plain", "compressed", "encrypted" } })]

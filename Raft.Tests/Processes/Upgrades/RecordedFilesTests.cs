@@ -26,6 +26,33 @@ public sealed class RecordedFilesTests
         0.3.0/facts.json 9230a29eab97f1c4f5574b7932832f413190d8d4acea8aa7d0d0e39539d1eaae
         0.3.0/messages.txt 1d67c918f307b5feffcca027f0b6410d61ce992f5603a4e484b67108f2462ff8
         0.3.0/servers.tar.gz fb7704d72b8712c044460a4bd1b0f8f32556a2c3d5ae8e2a4967058b3efc90e0
+        0.4.0/all.raftbackup a73e8c696b79e5a70a16f01d10f7149249817aca9d5761cd390f1ea0616af87e
+        0.4.0/collections.tar.gz c2771b7da1fb1293ea090d76ec85b48fd85d4108d16a07547ca1fceb9786290a
+        0.4.0/depot/archive-compressed.tar.gz ea61786bdc530388a23f3f9ea38336c735c3c9bc59068fe8c820a4ebdffb2eae
+        0.4.0/depot/archive-encrypted.tar.gz 98f285e9232d1943f50f757e45dd7ca10cda071521c267b6315e4b4351a4a48f
+        0.4.0/depot/archive-level-1.tar.gz 73cbd01f0cb8205e77691b6a02f115df8af9d6a6d247181f39ce1a4d76f5a945
+        0.4.0/depot/compressed.raftbackup 472d832edc6da676ab798f2e1f8b25ffa11673245461cd96c8ec69d313f13230
+        0.4.0/depot/encrypted.raftbackup f0374d171bc8e0855baab5700b2ac22a5a3a27abbf14efdafe1e737de3c64c1e
+        0.4.0/depot/files.json 2957c551ea0ec05e518457dcf06c9dc6eb8dc2d46c3cad77d060ea54286f1483
+        0.4.0/depot/files.tar.gz 425f9f831b7a76438edd557ca877a522ff71cecccb534c829c87d78a827a3dcb
+        0.4.0/depot/level-1.json 8b5b581b2aaf573ed8a96fa929d69ca9ab87c664a14e76e9d7f333117dcd1a1f
+        0.4.0/depot/level-1.tar.gz 125d8fa4c5d9a4be8d17888f998b99577c837f34ca30cf6c42c462c605b011bb
+        0.4.0/depot/plain.raftbackup b2c59cfa2729f45be4f47f3489f8224d00b88fddb4a6ea765ca72b298d6cfd30
+        0.4.0/depot/postgres.json 7026103ed190d143b3035c652650fe93c3f0a0409476b4189347bc8fa6296c08
+        0.4.0/depot/postgres.tar.gz 37f327f1692ee4b59f14980bde5d421b69bcee620fbe35168a883398579ff304
+        0.4.0/depot/replaced.json c7c0684493cc630fe217f2040ded691ece393205e9058c1e7781b80475c42584
+        0.4.0/depot/replaced.tar.gz 2311300d4cf4fce0787926f5ef7b0a19047782f03cf38e804c7be073a34914fd
+        0.4.0/depot/sqlite.json ec37a76f146e653c489986ea41bebec9bbd6059852af195ad1bc9cf5e98e94c2
+        0.4.0/depot/sqlite.tar.gz d864f212e72881c07fdb18f1e29af22a91a83b5c07f0a7d522e791a5e6763530
+        0.4.0/depot/tables.jsonl ff0544b8c5483c7a629686eefbf9267f1d8d4d77a7355a4b68142cb88e014e71
+        0.4.0/depot/waiting.json 1dfc65d1177bf78a6a1214651ef5a0b1f4c27a85e8e8396906c704a0eb3006ee
+        0.4.0/depot/waiting.tar.gz f0caaf88972391dc0f77644bca5c155c2a5879d2c41acb324c18b7591a02f538
+        0.4.0/entities.tar.gz 485550843197a4c2f9c224e3207d8be6cb53ed070646f22848af4871fbc2af26
+        0.4.0/facts.json 7d1c61a0bbd64a7926589c1e2fc0fa4b0388a737654a4769ee8dfa0c782a1682
+        0.4.0/hyperion.tar.gz 3df645b216bbddfc6bee42946a597652548cfe31c5d9a5d01aedcc7616475234
+        0.4.0/hyperion.txt c7410b4154d48906cd5a9bd977f238b9d680f8e5d0d797ae776948895e6a46d1
+        0.4.0/messages.txt 2044bdf6574fe7ef26e14d9aa31c7f2b364b8fc6703727a47735265fee8d5921
+        0.4.0/servers.tar.gz 529e877d7f4982c157c1c309b6e33af7f419982bcd5374ecbe9fef8e46a552b7
         """;
 
     [Fact]

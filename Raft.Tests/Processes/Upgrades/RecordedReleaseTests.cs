@@ -35,7 +35,7 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
     [PostgresFact]
     public async Task Current_build_reads_a_fresh_recording_of_the_depot()
     {
-        var release = ReleaseToRecord is null or "1" ? Release.Current : Release.Build(ReleaseToRecord);
+        var release = SelectRelease();
         using var fresh = new TemporaryDirectory();
         var recording = new DepotRecording(fresh.Path);
         using (var recorder = new DepotRecorder(release, recording, output))
@@ -56,6 +56,45 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
             await new DepotReader(recording).OpenServerAsync(provider, directory, postgres.CreateDatabase());
         }
     }
+
+    [Fact]
+    public async Task Current_build_reads_a_fresh_recording_of_the_situations_of_the_depot()
+    {
+        var release = SelectRelease();
+        using TemporaryDirectory fresh = new(), directory = new();
+        var recording = new DepotRecording(fresh.Path);
+        using (var recorder = new DepotSituationRecorder(release, recording, output))
+        {
+            await recorder.RecordAsync();
+        }
+
+        if (ReleaseToRecord is not null)
+        {
+            Keep(fresh, DepotRecording.Of(release.Version).Folder);
+        }
+
+        Assert.Empty((await StoredSamples.OfAsync(recording)).Unclaimed);
+        var reader = new DepotReader(recording);
+        await reader.OpenServerAsync(DepotRecording.FirstLevel, directory);
+        await reader.InitializeWaitingServerAsync();
+        await reader.UndoRestoreAsync();
+    }
+
+    [Fact]
+    public async Task Current_build_reads_a_fresh_recording_of_Hyperion_commands()
+    {
+        using var fresh = new TemporaryDirectory();
+        await RecordedHyperion.RecordAsync(fresh.Path);
+
+        await RecordedHyperion.ReadAsync(fresh.Path);
+
+        if (ReleaseToRecord == "1")
+        {
+            Keep(fresh, Path.Combine(RecordedRelease.Root, Release.Current.Version));
+        }
+    }
+
+    private static Release SelectRelease() => ReleaseToRecord is null or "1" ? Release.Current : Release.Build(ReleaseToRecord);
 
     /// <summary>Copies a recording into the repository. It fails rather than replace a file.</summary>
     private static void Keep(TemporaryDirectory fresh, string folder)

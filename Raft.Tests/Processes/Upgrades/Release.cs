@@ -18,7 +18,7 @@ internal sealed record Release(string Version, string HostDirectory, string Depo
     }
 
     public HostOptions AsHost(HostOptions options) =>
-        options with { ProgramDirectory = HostDirectory, AutoInit = this == Current };
+        options with { ProgramDirectory = HostDirectory, AutoInit = Version != "0.3.0" };
 
     public HostOptions AsDepot(HostOptions options) =>
         AsHost(options) with { ProgramDirectory = DepotDirectory, Assembly = DepotAssembly, Command = "depot" };

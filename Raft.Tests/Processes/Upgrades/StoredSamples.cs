@@ -1,4 +1,6 @@
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using Microsoft.Data.Sqlite;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Protocol.Stored;
@@ -100,8 +102,15 @@ internal sealed class StoredSamples
             case var _ when IsMatch(name, "journal.db-wal", "journal.db-shm", "snapshots.db-wal", "snapshots.db-shm"):
             case ConfirmedMark.FileName:
                 break;
-            case "archived" or "archived.new":
-                // It is only a hint. A release that does not know it, or cannot read it, starts without it.
+            case "archived.new":
+                // A kill has interrupted this write, and no server reads the file.
+                break;
+            case "archived":
+                // A server silently does without it if it cannot read it, and would lose a property that was renamed.
+                var record = await File.ReadAllBytesAsync(file);
+                DepotServer.AssertHas(
+                    JsonNode.Parse(record), JsonSerializer.SerializeToNode(ArchiveRecordFile.Parse(record)), file);
+                AddImplicit(StoredFormats.ArchiveRecord);
                 break;
             case "origin":
                 // The server must recognize the creation times, or it would accept a stale copy.

@@ -25,14 +25,7 @@ internal sealed class ArchiveRecordFile(ArchivedGroup group, string directory)
         try
         {
             _saved = File.Exists(_path) ? File.ReadAllBytes(_path) : [];
-            var content = _saved.Length > 0 ? JsonSerializer.Deserialize<Content>(_saved) : null;
-            var isValid = content is { Record: { Timeline: not null, Periods.IsDefault: false, Damaged.IsDefault: false } }
-                && content.Record.Periods.All(static range => range is { First: >= 0 } && range.First <= range.Last)
-                && content.Record is { ExpiredBefore: >= 0, LossLogTime: >= 0 } && !content.Record.Damaged.Contains(null!)
-                && !content.Record.Sizes.IsDefault
-                && content.Record.Sizes.All(
-                    static size => size is { Name: not null, LastIndex: >= 0, Segments: >= 0, Bytes: >= 0 });
-            return isValid && content!.Store == group.Store.Location ? content.Record : null;
+            return Parse(_saved) is { } content && content.Store == group.Store.Location ? content.Record : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or JsonException)
         {
@@ -74,6 +67,19 @@ internal sealed class ArchiveRecordFile(ArchivedGroup group, string directory)
         }
     }
 
+    /// <summary>Returns a file's content; null if the file is empty or has an invalid value.</summary>
+    /// <exception cref="JsonException">The file is malformed.</exception>
+    internal static Content? Parse(byte[] bytes)
+    {
+        var content = bytes.Length > 0 ? JsonSerializer.Deserialize<Content>(bytes) : null;
+        var isValid = content is { Record: { Timeline: not null, Periods.IsDefault: false, Damaged.IsDefault: false } }
+            && content.Record.Periods.All(static range => range is { First: >= 0 } && range.First <= range.Last)
+            && content.Record is { ExpiredBefore: >= 0, LossLogTime: >= 0 } && !content.Record.Damaged.Contains(null!)
+            && !content.Record.Sizes.IsDefault
+            && content.Record.Sizes.All(static size => size is { Name: not null, LastIndex: >= 0, Segments: >= 0, Bytes: >= 0 });
+        return isValid ? content : null;
+    }
+
     private void Warn(Exception failure)
     {
         if (!_hasWarned)
@@ -85,5 +91,5 @@ internal sealed class ArchiveRecordFile(ArchivedGroup group, string directory)
         }
     }
 
-    private sealed record Content(string Store, ArchiveRecord Record);
+    internal sealed record Content(string Store, ArchiveRecord Record);
 }

@@ -31,6 +31,7 @@ public static class DepotApplication
             .AddGroup<Ledger>("ledger", typeof(Booking))
             .AddGroup<Ledger>("copy", typeof(Booking))
             .AddDictionary<string, Money>("prices")
+            .AddDictionary<string, long>("stock")
             .AddLocks(settings: new CoordinationSettings { TimeToLive = TimeSpan.FromDays(1) })
             .AddPersistence()
             .AddMetadata("site", "north")
@@ -46,6 +47,7 @@ public static class DepotApplication
         MapOrders(app, raft);
         MapLedger(app, raft);
         MapPrices(app);
+        MapStock(app);
         MapLocks(app);
         MapAccounts(app);
         return app;
@@ -137,6 +139,11 @@ public static class DepotApplication
 
         static string Describe(Versioned<Money> price) => $"{price.Value} {Math.Round(price.TimeToLive?.TotalDays ?? 0)} days";
     }
+
+    // The tests count through /raft/kv, because the earliest release has no IncrementAsync.
+    private static void MapStock(WebApplication app) =>
+        app.MapGet("/stock", async (IReplicatedDictionary<string, long> stock) =>
+            (await stock.GetAllAsync()).Value.Select(item => $"{item.Key} {item.Value}").Order(StringComparer.Ordinal));
 
     private static void MapLocks(WebApplication app)
     {

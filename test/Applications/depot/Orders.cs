@@ -16,6 +16,9 @@ public sealed record Plan(string Id) : IRaftCommand;
 
 public sealed record Audit(string Id) : IRaftCommand;
 
+/// <summary>The command of a recurring timer outside UTC, with all that decides its first run.</summary>
+public sealed record Remind(string Cron, string TimeZone, DateTimeOffset SetAt) : IRaftCommand;
+
 public sealed record GetOrder(string Id) : IRaftQuery<string>;
 
 public sealed record GetDelivery(string Id) : IRaftQuery<string>;
@@ -66,6 +69,15 @@ public sealed class Orders : TypedStateMachine<OrderBook>
 {
     private static readonly DateTimeOffset FarFuture = new(2999, 12, 31, 23, 59, 58, TimeSpan.Zero);
 
+    // A time that the clocks skip, one that they repeat, one in summer, and one in a zone that saves only half an hour.
+    private static readonly (string Name, string Cron, string TimeZone)[] Reminders =
+    [
+        ("skipped", "30 2 25-31 3 SUN", "Europe/Berlin"),
+        ("repeated", "30 1 1-7 11 SUN", "America/New_York"),
+        ("summer", "0 12 1 7 *", "Europe/Dublin"),
+        ("southern", "15 2 1-7 10 SUN", "Australia/Lord_Howe"),
+    ];
+
     public Orders(Repairs repairs)
     {
         Migrate(
@@ -88,6 +100,7 @@ public sealed class Orders : TypedStateMachine<OrderBook>
             new Delivery(State.Deliveries.GetValueOrDefault(confirm.Id)?.Shipments ?? 0, confirm.MessageId));
         Command<Audit>(audit => State.Deliveries[audit.Id] =
             repairs.AreDone ? new Delivery(1) : throw new InvalidOperationException("the auditor is away"));
+        Command<Remind>(remind => State.Deliveries[remind.TimeZone] = new Delivery(1));
 
         Query<GetOrder, string>(get => Json(State.Orders.GetValueOrDefault(get.Id)));
         Query<GetDelivery, string>(get => Json(State.Deliveries.GetValueOrDefault(get.Id)));
@@ -141,6 +154,11 @@ public sealed class Orders : TypedStateMachine<OrderBook>
         context.Schedule($"delay/{id}", TimeSpan.FromDays(1000), new Ship($"delay-{id}"));
         context.Schedule($"date/{id}", FarFuture, new Ship($"date-{id}"));
         context.ScheduleRecurring($"leap-day/{id}", "30 2 29 2 *", "UTC", new Ship($"leap-day-{id}"), MissedRuns.Skip);
+        foreach (var (name, cron, zone) in Reminders)
+        {
+            context.ScheduleRecurring($"zoned/{name}/{id}", cron, zone, new Remind(cron, zone, context.Timestamp));
+        }
+
         context.Schedule($"audit/{id}", TimeSpan.Zero, new Audit($"audit-{id}"));
         context.Send(new Notice($"parked-{id}", IsStuck: true), orderingKey: id);
         context.Send(new Notice($"pending-{id}"), orderingKey: id);
