@@ -4,7 +4,7 @@
 replicas: 3
 
 # The image of Raft.Host. It also provides raftctl to the pods of an application.
-hostImage: raftakka-host:0.4.0
+hostImage: raftakka-host:0.5.0
 
 application:
   # Your own image, based on the ASP.NET Core runtime image. Empty: run Raft.Host.

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 [ -x bin/Release/net10.0/seats ] || dotnet build -c Release
-[ -x bin/tools/raftctl ] || dotnet tool install Raft.Tool --version 0.4.0 --tool-path bin/tools > /dev/null
+[ -x bin/tools/raftctl ] || dotnet tool install Raft.Tool --version 0.5.0 --tool-path bin/tools > /dev/null
 export RAFT_URL=http://127.0.0.1:5071/raft
 
 # The next release calls the customer's property Email, and keeps its stored name.
