@@ -156,6 +156,9 @@ internal sealed partial class RaftNode
             case SnapshotFailed failed:
                 _snapshots.OnFailed(failed.Number, failed.Reason);
                 break;
+            case SnapshotTried tried:
+                _snapshots.TrialProblem = tried.Problem;
+                break;
             case StateChunk chunk:
                 _receivedState.OnStateChunk(chunk);
                 break;

@@ -100,7 +100,10 @@ public sealed class RaftExtension : IExtension
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
             FindLostFile = () => FilesInUse.FindLoss(Path.Combine(directory, settings.ServerId.Value)),
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
-            RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),
+            RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)) with
+            {
+                CreateTrialMachine = stateMachine,
+            },
             Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
         };
         var (node, discoveryOf) = Process.Connect(environment, FindCluster(settings), Locate(settings, directory));

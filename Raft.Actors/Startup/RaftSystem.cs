@@ -77,7 +77,7 @@ public static class RaftSystem
 
     /// <summary>Starts this actor system's server of a group, with the settings in the system's configuration.</summary>
     /// <param name="system">An actor system from <c>Create</c>, or one of your own with a <see cref="RaftStorage"/>.</param>
-    /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
+    /// <param name="stateMachine">Creates a new, empty state machine, at each start of the node and to try a snapshot.</param>
     /// <param name="group">One of <c>raft.groups</c>. The default is <c>raft.group</c>.</param>
     /// <param name="changes">
     /// The state machine's change feed, which serves watches (<see cref="ReadChanges"/>). The default,

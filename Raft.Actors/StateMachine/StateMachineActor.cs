@@ -546,7 +546,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
 
         try
         {
-            var view = _state.TakeView();
+            var view = _state.Trials.TakeView();
             var taken = new ViewTaken(
                 take.Number, _state.LastApplied, _state.LastAppliedTerm, SessionBlocks.Write(_state.Sessions),
                 _state.Replacement.Write(), view);

@@ -99,7 +99,7 @@ public sealed class RaftBuilder
 
     /// <summary>Adds a group whose state machine a factory creates.</summary>
     /// <param name="name">The group's name: 1 to 64 characters from A-Z a-z 0-9 . _ -</param>
-    /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
+    /// <param name="stateMachine">Creates a new, empty state machine, at each start of the node and to try a snapshot.</param>
     /// <param name="types">For a low-level state machine, the types of commands, queries and results.</param>
     /// <inheritdoc cref="AddGroup{TStateMachine}(string, Type[])"/>
     public RaftBuilder AddGroup<TStateMachine>(string name, Func<TStateMachine> stateMachine, params Type[] types)

@@ -43,6 +43,7 @@ try
         ["coordination", .. var options] => await CoordinationCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
+        ["snapshot-trial", .. var options] => await SnapshotTrialCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
         ["orders", .. var options] => await OrdersCommand.RunAsync(options),
@@ -116,6 +117,8 @@ static int Usage()
                     [--entries N] [--servers N]
           snapshot  a large key-value state: taking a snapshot under load, installing it on an empty follower, and
                     consistency checks, with latencies and memory [--size 1GiB] [--value 4KiB] [--seconds S]
+          snapshot-trial  time and peak memory of a low-level state machine's first snapshot, which a second instance loads
+                    [--size 1GiB] [--value 4KiB]
           entities  persistent actors on three RaftAkka servers versus Akka.Persistence.Sql with PostgreSQL: writes by 1, 64
                     and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
                     [--beside leader|follower] [--hocon TEXT] [--against EXECUTABLE of another build]

@@ -230,7 +230,10 @@ public sealed record RaftStatus : IRaftReply
     /// </summary>
     [Key(41)] public bool IsLogFull { get; init; }
 
-    /// <summary>Describes a log that stays full, or that is half full while snapshots fail; otherwise null.</summary>
+    /// <summary>
+    /// Describes a log that stays full or is half full while snapshots fail, or a state machine that cannot load its own
+    /// snapshot; otherwise null.
+    /// </summary>
     [Key(42)] public string? SnapshotProblem { get; init; }
 
     /// <summary>How far the log archive is behind; null if the server's process archives no logs.</summary>

@@ -140,7 +140,7 @@ public interface IStateMachine
     /// <returns>The object that receives the snapshot's blocks.</returns>
     /// <remarks>
     /// The current state continues to serve queries, and possibly commands, until <see cref="IStateMachineRestore.Complete"/>
-    /// is called.
+    /// is called. The library also restores snapshots into a second instance, to try them, so change nothing outside this one.
     /// </remarks>
     IStateMachineRestore BeginRestore();
 }

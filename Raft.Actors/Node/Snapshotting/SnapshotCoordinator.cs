@@ -86,7 +86,10 @@ internal sealed class SnapshotCoordinator(
     /// <summary>Says that the log is full, and why no snapshot has compacted it; null while it has room.</summary>
     public string? FullLogReason => state.IsLogFull ? $"its log is full (raft.snapshots.max-log-bytes), and {Obstacle}" : null;
 
-    /// <summary>Describes a log that stays full, or that failing snapshots will soon fill; otherwise null.</summary>
+    /// <summary>Why this build's snapshots fail their trials; null unless they do.</summary>
+    public string? TrialProblem { get; set; }
+
+    /// <summary>Describes a log that stays full, or that failing snapshots will fill; otherwise null.</summary>
     public string? Problem
     {
         get
@@ -98,7 +101,7 @@ internal sealed class SnapshotCoordinator(
 
             return _lastFailure is not null && state.IsLogHalfFull
                 ? $"its log has half of raft.snapshots.max-log-bytes, and {Obstacle}"
-                : null;
+                : TrialProblem;
         }
     }
 

@@ -83,7 +83,7 @@ internal sealed class StateExports(
         IStateMachineSnapshot view;
         try
         {
-            view = state.TakeView();
+            view = state.Trials.TakeView();
             view = includesSessions ? new ReplicaImage(state, view) : view;
         }
         catch (Exception exception)

@@ -61,6 +61,11 @@ internal sealed class AppliedState(ReplicaContext replica, StateCondition condit
     /// <summary>The layer that turns commands into transactions; null if the state machine applies commands itself.</summary>
     public IReplicaLayer? Layer { get; private set; }
 
+    /// <summary>Whether the application's own code writes and loads the snapshots.</summary>
+    public bool IsOfApplication => Layer is null && Machine is not IBuiltInStateMachine;
+
+    public SnapshotTrials Trials => field ??= new(replica, this);
+
     /// <summary>Changes whenever the state does. A load may replace it without changing the index.</summary>
     public (long Index, long Loads) Position => (LastApplied, _loads);
 

@@ -23,13 +23,15 @@ internal sealed class BackgroundReaders(ReplicaContext replica, AppliedState sta
     /// <summary>Takes a canonical snapshot for hashing. Returns null if the state machine provides none.</summary>
     /// <param name="failure">Why taking a snapshot has failed; null if it has not.</param>
     /// <param name="verb">What the log says has failed, if taking the snapshot does.</param>
-    public ICanonicalSnapshot? TakeCanonicalSnapshot(out Exception? failure, string verb = "hash")
+    /// <param name="isRecorded">Whether a later replay will be compared with the hash.</param>
+    public ICanonicalSnapshot? TakeCanonicalSnapshot(out Exception? failure, string verb = "hash", bool isRecorded = false)
     {
         state.Commit();
         failure = null;
         try
         {
-            return TakeCanonicalSnapshotOrThrow();
+            var snapshot = TakeCanonicalSnapshotOrThrow();
+            return isRecorded && snapshot is not null ? state.Trials.PrecedeHash(snapshot) : snapshot;
         }
         catch (Exception exception)
         {

@@ -14,8 +14,6 @@ internal sealed class ReplayHashes(
     private bool _hasRecordedBacklog;
     private bool _hasRunCommands;
 
-    private bool IsOfApplication => state is { Layer: null, Machine: not IBuiltInStateMachine };
-
     /// <summary>
     /// Checks the state after a batch, if a hash is recorded for its last entry. Returns false, and stops the state machine, if
     /// the state differs or cannot be compared.
@@ -28,7 +26,7 @@ internal sealed class ReplayHashes(
             return true;
         }
 
-        var isOwnDue = expected.Overruled?.Index == state.LastApplied && _hasRunCommands && IsOfApplication;
+        var isOwnDue = expected.Overruled?.Index == state.LastApplied && _hasRunCommands && state.IsOfApplication;
         var cause = isOwnDue ? FindFault(expected.Overruled!, isOverruled: true) : null;
         cause ??= expected.Index == state.LastApplied ? FindFault(expected, isOverruled: false) : null;
         if (cause is not null)
@@ -77,7 +75,7 @@ internal sealed class ReplayHashes(
             replica.Node.Tell(new StopRecorded(NeedsSnapshot: false));
             state.Commit();
         }
-        else if (readers.TakeCanonicalSnapshot(out _) is { } snapshot)
+        else if (readers.TakeCanonicalSnapshot(out _, isRecorded: true) is { } snapshot)
         {
             var hasher = new StateHasher(state.Sessions.CanonicalBytes(), snapshot);
             var reader = readers.Start(hasher.Steps(), snapshot, bytesPerSecond: 0);
@@ -145,7 +143,7 @@ internal sealed class ReplayHashes(
         }
 
         // This server runs those commands for the first time. Consistency checks compare it once the formats are equal.
-        if (expected.IsOfOthers || !IsOfApplication)
+        if (expected.IsOfOthers || !state.IsOfApplication)
         {
             replica.Log.Info(
                 "{Server} did not compare its state at entry {Index} with a hash of another format",
@@ -178,7 +176,7 @@ internal sealed class ReplayHashes(
     /// <summary>Starts saving the state for a build with another format. Returns false if there is nothing to wait for.</summary>
     private bool TrySaveCopy(RecordStop request, RecordedHash recorded)
     {
-        if (!request.SavesCopy || !IsOfApplication || state.LastApplied != recorded.Index
+        if (!request.SavesCopy || !state.IsOfApplication || state.LastApplied != recorded.Index
             || condition.Fault is not null || condition.IsUnavailable
             || readers.TakeCanonicalSnapshot(out _, verb: "copy") is not { } snapshot)
         {
@@ -218,7 +216,7 @@ internal sealed class ReplayHashes(
 
     private bool TryRecordNow(JournalIdentity journal, bool isAcknowledged)
     {
-        if (state is not { Disk: null, Layer: null } || !replica.Settings.AreChecksEnabled)
+        if (state is not { Disk: null, Layer: null } || !replica.Settings.AreChecksEnabled || state.Trials.HasFailed)
         {
             return false;
         }

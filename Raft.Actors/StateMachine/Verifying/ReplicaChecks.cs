@@ -116,7 +116,7 @@ internal sealed class ReplicaChecks(
     private void StartHashing(long index, CheckStart start)
     {
         replica.Node.Tell(new HashStarted(index, start.Source));
-        if (readers.TakeCanonicalSnapshot(out var failure) is { } snapshot)
+        if (readers.TakeCanonicalSnapshot(out var failure, isRecorded: true) is { } snapshot)
         {
             var hasher = new StateHasher(state.Sessions.CanonicalBytes(), snapshot);
 

@@ -2,7 +2,7 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Restore;
 
-/// <summary>The disk and the memory that a replica uses for a manual restore.</summary>
+/// <summary>The disk and the memory that a replica uses for a manual restore, and for trials.</summary>
 /// <param name="Directory">The directory for the upload; null to keep it in memory.</param>
 /// <param name="FindHeapShortage">Returns why the heap has no room for this many more bytes, or null if it has.</param>
 internal sealed record RestoreResources(string? Directory, Func<long, string?> FindHeapShortage)
@@ -22,12 +22,25 @@ internal sealed record RestoreResources(string? Directory, Func<long, string?> F
     /// </summary>
     public RestoreFiles? Files { get; init; }
 
-    /// <summary>Creates the second state machine that tries the restore of an on-disk state; null for the usual way.</summary>
+    /// <summary>
+    /// Creates the second state machine for a trial. If null, as where a test's factory keeps track of the running instance,
+    /// snapshots are not tried, and the restore of an on-disk state uses that factory.
+    /// </summary>
     public Func<IStateMachine>? CreateTrialMachine { get; init; }
 
+    /// <summary>Returns the bytes that the heap holds, including its garbage.</summary>
+    public Func<long> MeasureHeap { get; init; } = static () => 0;
+
+    /// <summary>The limit of the heap, in bytes.</summary>
+    public long HeapLimit { get; init; } = long.MaxValue;
+
     /// <summary>Returns the resources of a real server: its directory, and this process's heap.</summary>
-    public static RestoreResources In(string directory) =>
-        new(directory, FindProcessHeapShortage) { Files = new RestoreFiles(LocalFileSystem.Instance, directory) };
+    public static RestoreResources In(string directory) => new(directory, FindProcessHeapShortage)
+    {
+        Files = new RestoreFiles(LocalFileSystem.Instance, directory),
+        MeasureHeap = static () => GC.GetTotalMemory(forceFullCollection: false),
+        HeapLimit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+    };
 
     private static string? FindProcessHeapShortage(long bytes)
     {

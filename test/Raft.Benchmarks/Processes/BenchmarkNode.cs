@@ -86,6 +86,7 @@ internal sealed class BenchmarkNode
     private static IStateMachine CreateStateMachine(string name) => name switch
     {
         "key-value" => new KeyValueStateMachine(),
+        "list" => new Snapshots.ListStateMachine(),
         "typed" => new BookingCounter(),
         _ => new CountingStateMachine(),
     };
@@ -111,6 +112,7 @@ internal sealed class BenchmarkNode
         ["lift-quota"] => $"{(await Client.RequestAsync<Applied>(KeyValueQuota.CreateRequest(long.MaxValue), AskTimeout)).Index}",
         ["fill", var keys, var bytes] => await FillAsync(Parse(keys), Parse(bytes)),
         ["snapshot"] => await SnapshotAsync(),
+        ["snapshot-memory"] => await SnapshotWithMemoryAsync(),
         ["flood", var commands, var bytes] => (await FloodLoad.RunAsync(_system, _raft, Parse(commands), Parse(bytes))).Encode(),
         ["contact"] => await _raft.Ask<object>(new GetStatus(), AskTimeout) is RaftStatus { LastLeaderContact: { } contact }
             ? contact.TotalMilliseconds.ToString("R", CultureInfo.InvariantCulture)
@@ -166,6 +168,20 @@ internal sealed class BenchmarkNode
                 $"{taken.Size / (1024 * 1024)} MiB up to entry {taken.Index} in {clock.Elapsed.TotalSeconds:0.0} s"),
             var other => other.ToString()!,
         };
+    }
+
+    private async Task<string> SnapshotWithMemoryAsync()
+    {
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        var before = Environment.WorkingSet;
+        var peak = before;
+        var snapshot = SnapshotAsync();
+        while (await Task.WhenAny(snapshot, Task.Delay(20)) != snapshot)
+        {
+            peak = Math.Max(peak, Environment.WorkingSet);
+        }
+
+        return $"{await snapshot}; resident memory {before >> 20} MiB before, {peak >> 20} MiB at peak";
     }
 
     private async Task<string> FillAsync(int keys, int bytes)

@@ -12,7 +12,7 @@ internal sealed partial record Mutation
             "isOverruled || actual == expected.Hash", "isOverruled || actual.Format == expected.Hash.Format")
             with { Needs = "ledger,unversioned release" },
         ForProduct("replay: another format switches the check off", "StateMachine/Verifying/ReplayHashes.cs",
-            "if (expected.IsOfOthers || !IsOfApplication)", "if (expected.IsOfOthers || expected.Index > 0)")
+            "if (expected.IsOfOthers || !state.IsOfApplication)", "if (expected.IsOfOthers || expected.Index > 0)")
             with { Needs = "ledger,unversioned release" },
         ForProduct("replay: the hashes in the log are ignored", ReplayCheck, "IsAhead(agreed) ? agreed : null", "null")
             with { Needs = "ledger,unversioned release" },

@@ -183,5 +183,8 @@ internal sealed record EraseState(long Index, IActorRef Client);
 /// <summary>To the node: the state no longer holds anything that was deleted up to an index.</summary>
 internal sealed record StateErased(long Index);
 
+/// <summary>To the node: the trials of its snapshots have begun to fail, or pass again if there is no problem.</summary>
+internal sealed record SnapshotTried(string? Problem) : Akka.Event.IDeadLetterSuppression;
+
 /// <summary>To the node: the snapshot was loaded, and the state now has this progress.</summary>
 internal sealed record StateLoaded(StoredSnapshot Snapshot, AppliedUpTo Progress);

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.Node.Snapshotting;
 
 /// <summary>A group that stores its snapshots in small chunks.</summary>
-public abstract class SnapshotTest(ITestOutputHelper output) : GroupTest(output)
+public abstract class SnapshotTest(ITestOutputHelper output, TestTime time = TestTime.Virtual) : GroupTest(output, time)
 {
     private protected SnapshotSettings SnapshotOptions { get; set; } = new() { TrailingEntries = 3, ChunkBytes = 64 };
 
