@@ -28,6 +28,10 @@ internal sealed partial class RaftNode
             case OpenExport when _machine.ReplayCheck.UncheckedReason is { } reason:
                 _output.Reply(new Unavailable(reason));
                 break;
+            case OpenExport { IsWithoutLeader: true } open:
+                var required = open.Verified with { CommitIndex = _state.FindLastWrite(open.Verified.CommitIndex) };
+                _output.TellStateMachine(new ExportRequested(open with { Verified = required }, Sender));
+                break;
             case OpenExport or ReadExport:
                 _output.TellStateMachine(new ExportRequested(request, Sender));
                 break;

@@ -16,10 +16,16 @@ internal sealed record SnapshotNotFound(string Reason) : RaftFailure(RaftOutcome
 /// </summary>
 /// <param name="Export">A random ID that the client chooses.</param>
 /// <param name="Group">The identity of the group whose state is wanted.</param>
-/// <param name="Verified">The leader's commit index and term. The state must include that entry.</param>
+/// <param name="Verified">
+/// The leader's commit index and term. The state must include that entry. Without a leader, it is term 0 and the last index of
+/// the survivors' newest log, and the state must include the writes up to there.
+/// </param>
 /// <param name="IncludesSessions">Whether the sessions precede the snapshot, as in the base of a log archive.</param>
 internal sealed record OpenExport(long Export, GroupIdentity Group, LeaderVerified Verified, bool IncludesSessions)
-    : IRaftRequest;
+    : IRaftRequest
+{
+    [IgnoreMember] public bool IsWithoutLeader => Verified.Term == 0;
+}
 
 /// <summary>Reads a chunk of an open export. Chunks are numbered from 0, and each can be read only once.</summary>
 internal sealed record ReadExport(long Export, long Chunk) : IRaftRequest, Akka.Event.IDeadLetterSuppression

@@ -20,9 +20,8 @@ internal abstract record RestoreRequest : IRaftRequest;
 /// <param name="Bytes">The length of the snapshot content in bytes; must be positive.</param>
 /// <param name="Checksum">The CRC-32C of the snapshot content.</param>
 /// <remarks>
-/// The response is <see cref="RestoreBegun"/> on success, <see cref="RestoreRefused"/> if a different restore is in progress,
-/// or <see cref="TooLarge"/> if the snapshot exceeds <c>raft.snapshots.max-restore-bytes</c>. A restore that no client
-/// continues gives way to another after one minute, and is abandoned after 30, measured by log timestamps.
+/// The response is <see cref="RestoreBegun"/> on success, or <see cref="RestoreRefused"/> if a different restore is in progress.
+/// A restore that no client continues gives way to another after one minute, and is abandoned after 30, by log timestamps.
 /// </remarks>
 internal sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest
 {

@@ -37,6 +37,19 @@ public sealed class InitTests : IDisposable
         Assert.Empty(await runtime.InitializeAsync());
     }
 
+    [Fact]
+    public async Task Backup_of_a_waiting_cluster_fails_at_once()
+    {
+        await using var app = await StartAsync("Production", ["first"]);
+        Assert.True(await WaitsAsync(RuntimeOf(app), "first"));
+
+        var failure = await Assert.ThrowsAsync<Raft.Backups.BackupException>(
+            () => RuntimeOf(app).Backups.WriteAsync(Stream.Null));
+
+        Assert.Contains("nothing to back up", failure.Message, StringComparison.Ordinal);
+        Assert.True(Assert.IsType<RaftRequestException>(failure.InnerException).IsPermanent);
+    }
+
     [Theory]
     [InlineData("Development", "AutoInit=false")]
     [InlineData("Production", "AutoInit=true")]

@@ -12,8 +12,9 @@ public record BackupOptions
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// Whether a backup reads a group without a leader from any replica, instead of waiting; false by default. Such parts may
-    /// lack acknowledged writes, and are marked <see cref="BackupPart.IsStale"/>. A restore ignores this option.
+    /// Whether a backup reads a group without a leader from a survivor, instead of waiting; false by default. Such parts lack
+    /// the writes that only the missing servers have, and are marked <see cref="BackupPart.IsStale"/>. The backup fails if a
+    /// survivor's log has writes that none has applied. A restore ignores this option.
     /// </summary>
     public bool AllowsStale { get; init; }
 

@@ -132,9 +132,12 @@ internal sealed class BackupRun(
                 failingSince ??= time.GetTimestamp();
                 if (failure.IsPermanent || time.GetElapsedTime(failingSince.Value) >= options.RetryTimeout)
                 {
+                    var advice = options.AllowsStale || failure.IsPermanent
+                        ? string.Empty
+                        : ". To read a group that has no leader, add --stale";
                     throw new BackupException(
-                        $"failed to back up group '{Group}': {failure.Message}. To leave a group out, name the others. "
-                        + "To read a group that has no leader, add --stale (docs/operations/backup.md)",
+                        $"failed to back up group '{Group}': {failure.Message}. To leave a group out, name the others{advice} "
+                        + "(docs/operations/backup.md)",
                         cause: failure);
                 }
 

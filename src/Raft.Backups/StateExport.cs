@@ -21,9 +21,6 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
     // Another process is probed first, so that a dead one does not cost the whole response timeout.
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
-    // A server that restarted without a leader or a snapshot has applied nothing, and its empty state is no backup.
-    private static readonly LeaderVerified AnyState = new(Term: 0, CommitIndex: 1);
-
     /// <inheritdoc cref="BackupPart.IsStale" />
     public bool IsStale { get; private init; }
 
@@ -48,7 +45,8 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
     public required Task<(CopyVerdict Verdict, string Reason)> Confirmation { get; init; }
 
     /// <summary>
-    /// Opens an export on the first replica that can serve it: this process's own, the leader, then the others.
+    /// Opens an export on the first replica that can serve it: this process's own, the leader, then the others. Without a leader,
+    /// the one that has applied the most comes first.
     /// </summary>
     /// <param name="system">The client's actor system.</param>
     /// <param name="client">The Raft group's client.</param>
@@ -63,10 +61,19 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), null, cancellationToken).ConfigureAwait(false);
         var members = await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
             .ConfigureAwait(false);
+        if (members.Configuration.IsAwaitingRestore)
+        {
+            throw new RaftRequestException(new InvalidRequest($"there is nothing to back up, because {OpenGroup.Reason}"));
+        }
+
+        var survivors = verified is null
+            ? await SurveyAsync(system, client.Settings.Group, members.Configuration, cancellationToken).ConfigureAwait(false)
+            : null;
         var group = client.Settings.Group;
         var local = RaftExtension.Get(system).Servers.Find(started => started.Settings.Group == group);
         var replicas = members.Configuration.Servers
-            .OrderBy(replica => (replica.Id != local?.Settings.ServerId, replica.Id != leader.LeaderId))
+            .OrderByDescending(replica => survivors?.Find(replica.Id)?.LastApplied)
+            .ThenBy(replica => (replica.Id != local?.Settings.ServerId, replica.Id != leader.LeaderId))
             .ToList();
         var failures = new List<(ServerId Server, RaftFailure Failure)>();
         foreach (var replica in replicas.Select((_, position) => replicas[(attempt + position) % replicas.Count]))
@@ -79,11 +86,12 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
 
             var isLocal = replica.Id == local?.Settings.ServerId;
             var actor = isLocal ? local!.Actor : RaftClient.ResolveServer(system, replica.Address, group);
-            var isRunning = isLocal
-                || await AskAsync(actor, new GetLeader(), ProbeTimeout, cancellationToken).ConfigureAwait(false) is LeaderInfo;
-            if (!isRunning)
+            var obstacle = survivors is not null
+                ? survivors.FindObstacle(replica.Id)
+                : await ProbeAsync(actor, isLocal, cancellationToken).ConfigureAwait(false);
+            if (obstacle is not null)
             {
-                failures.Add((replica.Id, new SnapshotNotFound("it is not running, or cannot be reached")));
+                failures.Add((replica.Id, new SnapshotNotFound(obstacle)));
                 continue;
             }
 
@@ -92,7 +100,8 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
                 ? new SnapshotNotFound("the group had no leader")
                 : await WitnessAsync(client, witness, cancellationToken).ConfigureAwait(false);
             var required = witnessed is StateWitnessed entry ? new LeaderVerified(entry.Term, entry.Index) : verified;
-            var open = new OpenExport(witness.Export, members.Configuration.Identity, required ?? AnyState, includesSessions);
+            var open = new OpenExport(
+                witness.Export, members.Configuration.Identity, required ?? survivors!.Required, includesSessions);
             var response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
 
             // A follower learns the commit index a moment after the leader.
@@ -117,6 +126,13 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
 
         var reasons = string.Join("; ", failures.GroupBy(static failed => failed.Failure.Message).Select(
             static same => $"{string.Join(", ", same.Select(static failed => failed.Server))}: {same.Key}"));
+
+        if (survivors?.FindUnappliedLog() is { } unapplied)
+        {
+            // A majority may yet elect a leader, which applies the log.
+            var message = $"{unapplied} ({reasons}). {Survivors.Remedy}";
+            throw new RaftRequestException(survivors.AreMajority ? new SnapshotNotFound(message) : new InvalidRequest(message));
+        }
 
         // A replica that is down has the same state as the majority, so waiting for it would not help.
         var refusals = failures.Count(static failed => failed.Failure is StateMachineFailed or { IsPermanent: true });
@@ -180,6 +196,21 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         }
     }
 
+    private static async Task<string?> ProbeAsync(IActorRef actor, bool isLocal, CancellationToken cancellationToken) =>
+        isLocal || await AskAsync(actor, new GetLeader(), ProbeTimeout, cancellationToken).ConfigureAwait(false) is LeaderInfo
+            ? null
+            : Survivors.NotRunning;
+
+    private static async Task<Survivors> SurveyAsync(
+        ActorSystem system, string group, Configuration members, CancellationToken cancellationToken)
+    {
+        var local = RaftExtension.Get(system).Servers.Find(started => started.Settings.Group == group);
+        var responses = await Task.WhenAll(members.Servers.Select(member => AskAsync(
+            member.Id == local?.Settings.ServerId ? local.Actor : RaftClient.ResolveServer(system, member.Address, group),
+            new GetStatus(), ProbeTimeout, cancellationToken))).ConfigureAwait(false);
+        return new Survivors(members, [.. responses.OfType<RaftStatus>().Where(status => status.Identity == members.Identity)]);
+    }
+
     // A group whose log is full cannot append the entry, and needs its backup all the more.
     private static async Task<IRaftReply> WitnessAsync(RaftClient client, WitnessState request, CancellationToken cancellation)
     {
@@ -218,7 +249,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         try
         {
             var response = await actor.AskRemoteAsync(request, timeout, cancellationToken).ConfigureAwait(false);
-            return response is ExportChunk or LeaderInfo or RaftFailure
+            return response is ExportChunk or LeaderInfo or RaftStatus or RaftFailure
                 ? (IRaftReply)response
                 : new SnapshotNotFound($"the server sent the unexpected response {response}");
         }

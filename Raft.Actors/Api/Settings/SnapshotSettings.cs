@@ -113,8 +113,8 @@ internal sealed record SnapshotSettings
     public long MaxLogBytes { get; init; }
 
     /// <summary>
-    /// The maximum size of a snapshot for a manual restore, in bytes (<c>max-restore-bytes</c>). During the upload, every
-    /// server needs three times its size on disk. Must be positive. The default is 4 GiB. A state on disk has no such limit.
+    /// The room in the log for the uploads of manual restores, in bytes (<c>max-restore-bytes</c>). A larger state gets as much
+    /// as it needs. Must be positive. The default is 4 GiB.
     /// </summary>
     [Setting(size: true, positive: true)]
     public long MaxRestoreBytes { get; init; }

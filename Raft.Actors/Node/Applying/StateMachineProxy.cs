@@ -179,6 +179,11 @@ internal sealed class StateMachineProxy(
             LargeUploadEndedAt = applied.Index;
         }
 
+        if (applied is { IsStaging: true, Restore: { } restore })
+        {
+            state.LargestUploadBytes = Math.Max(state.LargestUploadBytes, restore.Bytes);
+        }
+
         ProgressAt = state.Now;
         Applied = applied;
         Lag.OnApplied(applied.Index);

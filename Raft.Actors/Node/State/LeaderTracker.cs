@@ -62,6 +62,9 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// </summary>
     public bool StartedWithin(TimeSpan now, TimeSpan within) => now - startedAt < within;
 
+    /// <summary>Returns whether a server has led a term, and this incarnation has known no later leader.</summary>
+    public bool WasLastLeader(ServerId server, long term) => _lastTermLeader == (term, server);
+
     /// <summary>Records the leader of a term.</summary>
     public void RecordTermLeader(long term, ServerId leader) => _lastTermLeader = (term, leader);
 

@@ -150,7 +150,10 @@ internal sealed class NodeState
     public bool IsLogFull => HasLogReachedLimitTimes(1);
 
     /// <summary>The bytes of uploads in the log that are exempt from its limit, because they have a limit of their own.</summary>
-    public long ExemptLogBytes => Math.Min(Log.UploadBytes, Settings.Snapshots.MaxRestoreBytes);
+    public long ExemptLogBytes => Math.Min(Log.UploadBytes, Math.Max(Settings.Snapshots.MaxRestoreBytes, LargestUploadBytes));
+
+    /// <summary>The size of the largest state in memory whose restore this incarnation has seen.</summary>
+    public long LargestUploadBytes { get; set; }
 
     /// <summary>The size of the log that counts toward its limit.</summary>
     public long LimitedLogBytes => Log.Bytes - ExemptLogBytes;
@@ -167,6 +170,32 @@ internal sealed class NodeState
     /// <summary>Returns whether the in-memory log has reached a multiple of its size limit.</summary>
     public bool HasLogReachedLimitTimes(int factor) =>
         Settings.Snapshots.IsEnabled && LimitedLogBytes >= factor * Settings.Snapshots.EffectiveMaxLogBytes;
+
+    /// <summary>
+    /// Returns the index that the state must have reached to include every write up to an index that may have been acknowledged.
+    /// It is at least 1, because a state without any entry is no backup.
+    /// </summary>
+    public long FindLastWrite(long upTo)
+    {
+        // The state in memory is the last copy, and nothing can apply this log any more.
+        if (Safety.LostFiles is not null)
+        {
+            return 1;
+        }
+
+        var index = upTo;
+        while (index > Math.Max(CommitIndex, Log.BaseIndex) && index <= Log.LastIndex && !MayBeAcknowledgedWrite(index))
+        {
+            index--;
+        }
+
+        return Math.Max(1, index);
+    }
+
+    // A deposed leader knows that it has acknowledged none of its own entries beyond its commit index.
+    private bool MayBeAcknowledgedWrite(long index) =>
+        Log.SlotAt(index).Kind is EntryKind.Command or EntryKind.Transaction or EntryKind.CompleteRestore or EntryKind.SkipEntry
+        && !Leader.WasLastLeader(Self, Log.TermAt(index)!.Value);
 
     /// <summary>Creates the header of a message to a server, with the current term unless another is given.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>

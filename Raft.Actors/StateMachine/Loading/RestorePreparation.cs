@@ -50,15 +50,7 @@ internal sealed class RestorePreparation(
                 + $"was only renamed, start the group with raft.state-machine.name = {name}";
         }
 
-        if (state.Disk is not null)
-        {
-            return null;
-        }
-
-        return request.Bytes > replica.Settings.Snapshots.MaxRestoreBytes
-            ? $"it has {request.Bytes} bytes; raise raft.snapshots.max-restore-bytes from "
-                + $"{replica.Settings.Snapshots.MaxRestoreBytes}"
-            : replica.Resources.FindHeapShortage(missingBytes);
+        return state.Disk is null ? replica.Resources.FindHeapShortage(missingBytes) : null;
     }
 
     public IRaftReply StartPreparing(long id)

@@ -73,8 +73,8 @@ internal sealed class RestoreRequests(
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
                 output.Tell(sender, new InvalidRequest("there is nothing to restore"));
                 break;
-            case BeginRestore begin when !machine.Profile.IsDurable && begin.Bytes > settings.Snapshots.MaxRestoreBytes:
-                output.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
+            case BeginRestore { Bytes: > MaxCheckedBytes } begin when !machine.Profile.IsDurable:
+                output.Tell(sender, new TooLarge(begin.Bytes, MaxCheckedBytes));
                 break;
             case BeginRestore or CancelRestore:
                 ProposeStep(admission, EntryKind.BeginRestore, request, sender);

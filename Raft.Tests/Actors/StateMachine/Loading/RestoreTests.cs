@@ -219,10 +219,23 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task Chunks_beyond_the_limit_of_uploads_leave_room_in_the_log_for_commands()
+    public async Task State_of_any_size_may_be_restored()
+    {
+        const long Bytes = 5L << 30;
+        StartGroup(1);
+        var leader = await Leader();
+
+        Assert.IsType<RestoreRoom>(await Ask<object>(leader, new CheckRestore(Bytes, StateMachine: null)));
+        Assert.IsType<RestoreBegun>(await Ask<object>(leader, new BeginRestore(Bytes, 0)));
+    }
+
+    [Theory]
+    [InlineData(100_000)]
+    [InlineData(1000)]
+    public async Task Chunks_beyond_the_limit_of_uploads_leave_room_in_the_log_for_commands(long limit)
     {
         _snapshots = _snapshots with { ThresholdBytes = 4000, TrailingBytes = 0, MaxLogBytes = 20_000 };
-        _snapshots = _snapshots with { MaxRestoreBytes = 100_000 };
+        _snapshots = _snapshots with { MaxRestoreBytes = limit };
         StartGroup(1);
         var leader = await Leader();
         TestSnapshotStore.Control.Of(Sys, "n1").OnSave = static _ => new TaskCompletionSource().Task;

@@ -31,10 +31,6 @@ public sealed class StateOnDiskTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task On_disk_state_may_exceed_the_limit_for_a_restore_in_memory() => await RunAsync(server =>
-        UntilAsync<RestoreBegun>(server, new BeginRestore(RaftSettings.Create(Config).Snapshots.MaxRestoreBytes + 1, 0)));
-
-    [Fact]
     public async Task On_disk_state_without_its_journal_is_neither_served_nor_changed()
     {
         await RunAsync(server => VisitAsync(server, 1));
