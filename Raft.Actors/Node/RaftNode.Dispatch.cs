@@ -203,7 +203,7 @@ internal sealed partial class RaftNode
                 OnStateLoaded(loaded);
                 break;
             case StateLoadFailed failed:
-                _snapshotSelector.OnLoadFailed(failed);
+                OnStateLoadFailed(failed);
                 break;
             case ReplacementChecked result:
                 _restores.OnReplacementChecked(result, _leader?.Admission);
@@ -293,6 +293,9 @@ internal sealed partial class RaftNode
                 break;
             case NodeTick.Retry:
                 _faults.OnRetry();
+                break;
+            case NodeTick.RetryLoad:
+                _snapshotSelector.OnRetry();
                 break;
             case NodeTick.Scrub:
                 _storageRepair.OnScrubDue();

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;
 
@@ -10,6 +11,19 @@ internal sealed partial class RaftNode
     {
         _machine.OnLoaded(loaded.Snapshot, loaded.Progress);
         _safeguards.PublishIntegrity(_leader);
+    }
+
+    private void OnStateLoadFailed(StateLoadFailed failed)
+    {
+        // A snapshot is loaded beside the old state. The next incarnation has none, and so needs room for only one.
+        if (failed.Obstacle == LoadObstacle.Memory && _machine is { LastApplied: > 0, Profile.IsDurable: false }
+            && _machine.Loading == failed.Snapshot)
+        {
+            _faults.RestartNode($"it drops its old state, to make room for the snapshot at index {failed.Snapshot.Index}");
+            return;
+        }
+
+        _snapshotSelector.OnLoadFailed(failed);
     }
 
     private void OnStateMachineCreated(StateMachineCreated created)

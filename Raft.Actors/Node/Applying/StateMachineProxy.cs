@@ -17,7 +17,6 @@ namespace Raft.Actors.Node.Applying;
 internal sealed class StateMachineProxy(
     NodeState state, NodeOutput output, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
-    private string? _loadFailure;
     private bool _hasQueriedVersion;
     private TimeSpan _loadStartedAt;
 
@@ -98,6 +97,15 @@ internal sealed class StateMachineProxy(
     /// <summary>Whether the state can catch up with the log without a snapshot from the leader.</summary>
     public bool CanCatchUpFromLog => HasState || Loading is not null || version.IsUnsupported;
 
+    /// <summary>The failure of the newest snapshot since the last successful load; null if there is none.</summary>
+    public StateLoadFailed? LoadFailure { get; private set; }
+
+    /// <summary>Whether another download would fail like the last load, so that this server asks for none.</summary>
+    public bool DefersDownload { get; set; }
+
+    /// <summary>Whether the state machine needs a snapshot from the leader, and can be expected to load it.</summary>
+    public bool WantsLeaderSnapshot => !CanCatchUpFromLog && !DefersDownload;
+
     /// <summary>The reason why the state is missing or stalled indefinitely; null if it follows the log.</summary>
     public string? UnavailableReason
     {
@@ -106,6 +114,11 @@ internal sealed class StateMachineProxy(
             if (version.IsUnsupported)
             {
                 return version.UnsupportedReason;
+            }
+
+            if (DefersDownload && Loading is null)
+            {
+                return DescribeFutileLoad(LoadFailure!);
             }
 
             if (StoppedReason is { } stopped)
@@ -128,8 +141,9 @@ internal sealed class StateMachineProxy(
                 return "its on-disk state does not match its log; it waits for the leader's state";
             }
 
-            return $"it has no state, because its snapshot is unreadable or includes a skipped entry{_loadFailure}; it waits "
-                + "for a snapshot from the leader";
+            var cause = LoadFailure is null ? string.Empty : $" ({LoadFailure.Reason})";
+            return $"it has no state, because its snapshot is unreadable or includes a skipped entry{cause}; it waits for a "
+                + "snapshot from the leader";
         }
     }
 
@@ -273,6 +287,8 @@ internal sealed class StateMachineProxy(
 
         Loading = null;
         HasState = true;
+        LoadFailure = null;
+        DefersDownload = false;
         LastDispatched = Math.Max(LastDispatched, snapshot.Index);
         Replay.OnLoaded(Applied.ApplyTime, state.Now - _loadStartedAt);
         OnApplied(progress with { Index = Math.Max(LastApplied, snapshot.Index) });
@@ -288,14 +304,14 @@ internal sealed class StateMachineProxy(
     /// <summary>
     /// Records that a snapshot failed to load. Returns false if it is not the most recently requested snapshot.
     /// </summary>
-    public bool TryFailLoad(StoredSnapshot snapshot, string reason)
+    public bool TryFailLoad(StateLoadFailed failed)
     {
-        if (Loading != snapshot)
+        if (Loading != failed.Snapshot)
         {
             return false;
         }
 
-        _loadFailure = $" ({reason})";
+        LoadFailure = LoadFailure?.Snapshot.Number > failed.Snapshot.Number ? LoadFailure : failed;
         Loading = null;
         return true;
     }
@@ -371,6 +387,16 @@ internal sealed class StateMachineProxy(
         {
             Invariant.Require(Loading is null && integrity.Isolation is null);
         }
+    }
+
+    private static string DescribeFutileLoad(StateLoadFailed failed)
+    {
+        var snapshot = $"the snapshot at index {failed.Snapshot.Index}, of {failed.Snapshot.Content.Bytes} bytes";
+        return failed.Obstacle == LoadObstacle.Memory
+            ? $"it has too little memory to load {snapshot} ({failed.Reason}). Give it more memory, and restart it "
+                + "(docs/operations/troubleshooting.md, Too little memory)"
+            : $"its state machine failed to load the leader's copy of {snapshot} ({failed.Reason}). Run a build that can load "
+                + "it; it pauses before the next download";
     }
 
     private void NoteResponses(ImmutableArray<PendingReply> replies)

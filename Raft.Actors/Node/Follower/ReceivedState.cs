@@ -23,7 +23,7 @@ internal sealed class ReceivedState(
     private TimeSpan? _lastChunkAt;
 
     /// <summary>Whether the state machine needs the leader's state, whatever the log has.</summary>
-    public bool IsNeeded => !machine.CanCatchUpFromLog;
+    public bool IsNeeded => machine.WantsLeaderSnapshot;
 
     /// <summary>Returns why a snapshot cannot repair this replica; null if it can, or if nothing needs a repair.</summary>
     public string? GetRejection(SnapshotDescriptor content) =>

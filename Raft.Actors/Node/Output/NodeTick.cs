@@ -42,6 +42,9 @@ internal enum NodeTick
     /// <summary>Retries applying the log entry at which the state machine threw.</summary>
     Retry,
 
+    /// <summary>The pause after a snapshot that failed to load is over.</summary>
+    RetryLoad,
+
     /// <summary>A consistency check is due.</summary>
     Check,
 }

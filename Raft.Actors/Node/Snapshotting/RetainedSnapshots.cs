@@ -74,6 +74,9 @@ internal sealed class RetainedSnapshots(NodeState state, NodeOutput output)
     /// <summary>Stops using an unreadable snapshot.</summary>
     public void Remove(StoredSnapshot snapshot) => All = All.Remove(snapshot);
 
+    /// <summary>Uses the newest recorded snapshot again, after its removal.</summary>
+    public void Reinstate(StoredSnapshot newest) => All = All.Insert(0, newest);
+
     /// <summary>Stops using the snapshots that match a predicate, because they cannot be trusted.</summary>
     public void RemoveAll(Predicate<StoredSnapshot> isUntrusted) => All = All.RemoveAll(isUntrusted);
 }

@@ -58,7 +58,7 @@ internal sealed class SnapshotCoordinator(
     public bool IsBackingOffFromReceiving => _wasLastFailureReceived && IsBackingOff;
 
     /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
-    public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !integrity.DefersRepair;
+    public bool NeedsLeaderSnapshot => machine.WantsLeaderSnapshot && Pending is null && !integrity.DefersRepair;
 
     /// <summary>
     /// The estimated size of the next snapshot: the newest one, plus the commands since. Those may only have overwritten data, so

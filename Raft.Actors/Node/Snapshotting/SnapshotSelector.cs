@@ -12,6 +12,20 @@ namespace Raft.Actors.Node.Snapshotting;
 internal sealed class SnapshotSelector(
     NodeState state, NodeOutput output, RetainedSnapshots retained, StateMachineProxy machine)
 {
+    // The pause before another attempt grows with the snapshot, so that repeated downloads leave the link almost idle.
+    private const double RetryBytesPerSecond = 1024 * 1024;
+
+    // Each load that runs out of memory disturbs the whole process, so its pause is longer, and doubles several times.
+    private const int MemoryPauseFactor = 6;
+    private const int MaxDoublings = 6;
+
+    private static readonly TimeSpan MaxPause = TimeSpan.FromHours(1);
+
+    private int _memoryFailures;
+
+    // The snapshots above this number that fail to load have just come from the leader.
+    private long _highestAtStart;
+
     /// <summary>
     /// Loads the newest snapshot that cannot include the effects of an entry that an operator skipped. It falls back to an
     /// older snapshot, or to an empty state if the log is complete; the skipped entry and later ones are not applied until
@@ -20,6 +34,7 @@ internal sealed class SnapshotSelector(
     /// <param name="newest">The newest snapshot.</param>
     public void LoadTrusted(StoredSnapshot newest)
     {
+        _highestAtStart = newest.Number;
         if (state.Log.Skips.SpansIndex(newest.Index))
         {
             output.Logger.Warning(
@@ -49,9 +64,14 @@ internal sealed class SnapshotSelector(
     /// </summary>
     public void OnLoadFailed(StateLoadFailed failed)
     {
-        if (!machine.TryFailLoad(failed.Snapshot, failed.Reason))
+        if (!machine.TryFailLoad(failed))
         {
             return;
+        }
+
+        if (machine.LoadFailure == failed)
+        {
+            DeferDownloadIfFutile(failed);
         }
 
         var failedIndex = failed.Snapshot.Index;
@@ -66,9 +86,54 @@ internal sealed class SnapshotSelector(
             return;
         }
 
+        if (machine.DefersDownload)
+        {
+            output.Logger.Error(
+                "{Server} failed to load its state, and only stores entries: {Reason}", state.Name, machine.UnavailableReason);
+            return;
+        }
+
         output.Logger.Error(
             "{Server} failed to load its snapshot at index {Index} ({Reason}) and has no usable older one; it waits for a "
             + "snapshot from the leader",
             state.Name, failedIndex, failed.Reason);
+    }
+
+    /// <summary>Tries again after a pause. Memory may have been short only for a while, which needs no second download.</summary>
+    public void OnRetry()
+    {
+        if (machine.CanCatchUpFromLog || machine.LoadFailure is not { } failed)
+        {
+            return;
+        }
+
+        if (failed.Obstacle != LoadObstacle.Memory)
+        {
+            machine.DefersDownload = false;
+        }
+        else if (failed.Snapshot.Index >= state.Log.BaseIndex)
+        {
+            retained.Reinstate(failed.Snapshot);
+            machine.Load(failed.Snapshot, IsLibraryOnly(failed.Snapshot));
+        }
+    }
+
+    private bool IsLibraryOnly(StoredSnapshot snapshot) =>
+        !state.Settings.Snapshots.RestoreOnStart && snapshot.Number <= _highestAtStart;
+
+    private void DeferDownloadIfFutile(StateLoadFailed failed)
+    {
+        var pause = state.Settings.RestartMaxBackoff + TimeSpan.FromSeconds(failed.Snapshot.Content.Bytes / RetryBytesPerSecond);
+        if (failed.Obstacle == LoadObstacle.Memory)
+        {
+            pause *= MemoryPauseFactor << Math.Min(_memoryFailures++, MaxDoublings);
+        }
+
+        machine.DefersDownload = failed.Obstacle == LoadObstacle.Memory
+            || (failed.Obstacle == LoadObstacle.StateMachine && failed.Snapshot.Number > _highestAtStart);
+        if (machine.DefersDownload)
+        {
+            output.Timers.StartSingleTimer(NodeTick.RetryLoad, NodeTick.RetryLoad, pause < MaxPause ? pause : MaxPause);
+        }
     }
 }

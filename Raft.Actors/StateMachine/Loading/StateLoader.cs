@@ -1,6 +1,7 @@
 using Akka.Persistence;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -111,7 +112,8 @@ internal sealed class StateLoader(
         {
             // AddChunk also runs the application's restore code. After any exception the snapshot is unusable and the state
             // is unchanged.
-            FailLoad(load.Snapshot, exception.Message);
+            var isDamage = exception is MalformedMessageException or StateDamagedException;
+            FailLoad(load.Snapshot, exception, isDamage ? LoadObstacle.Snapshot : LoadObstacle.StateMachine);
             return;
         }
 
@@ -180,9 +182,9 @@ internal sealed class StateLoader(
             return;
         }
 
-        if (ChunkReader.IsDamage(failed.Cause))
+        if (ChunkReader.IsDamage(failed.Cause) || IsOutOfMemory(failed.Cause))
         {
-            FailLoad(load.Snapshot, failed.Cause.Message);
+            FailLoad(load.Snapshot, failed.Cause, LoadObstacle.Snapshot);
             return;
         }
 
@@ -195,11 +197,25 @@ internal sealed class StateLoader(
                 replica.Snapshots.MinBackoff, replica.Snapshots.MaxBackoff, load.LoadFailures, replica.Random));
     }
 
+    private static bool IsOutOfMemory(Exception failure) => failure.GetBaseException() is OutOfMemoryException;
+
+    private void FailLoad(StoredSnapshot snapshot, Exception failure, LoadObstacle obstacle)
+    {
+        if (IsOutOfMemory(failure))
+        {
+            FailLoad(snapshot, $"out of memory, with a heap limit of {replica.Resources.HeapLimit} bytes", LoadObstacle.Memory);
+        }
+        else
+        {
+            FailLoad(snapshot, failure.Message, obstacle);
+        }
+    }
+
     /// <summary>
     /// Reports a failed load to the node, and fails the requests that wait for deferred entries. The node resends those
     /// entries after the next successful load.
     /// </summary>
-    private void FailLoad(StoredSnapshot snapshot, string reason)
+    private void FailLoad(StoredSnapshot snapshot, string reason, LoadObstacle obstacle = LoadObstacle.Snapshot)
     {
         EndLoad();
         durable.ReopenIfRestoreFailed();
@@ -210,7 +226,7 @@ internal sealed class StateLoader(
         }
 
         _deferred.Clear();
-        replica.Node.Tell(new StateLoadFailed(snapshot, reason));
+        replica.Node.Tell(new StateLoadFailed(snapshot, reason, obstacle));
     }
 
     private void EndLoad()

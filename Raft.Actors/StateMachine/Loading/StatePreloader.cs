@@ -44,6 +44,13 @@ internal sealed class StatePreloader(ReplicaContext replica, AppliedState state)
             return;
         }
 
+        // A heap that runs out now would fail the transfer too, which would then begin again.
+        if (replica.Resources.FindHeapShortage(0) is not null)
+        {
+            Cancel();
+            return;
+        }
+
         try
         {
             _load.AddChunk(loaded);

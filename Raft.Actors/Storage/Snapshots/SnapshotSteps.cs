@@ -65,7 +65,20 @@ internal sealed record ReplacementChecked(long RestoreId, RaftFailure? Response,
 internal sealed record LoadState(StoredSnapshot Snapshot, bool LibraryOnly);
 
 /// <summary>Notifies the node that the snapshot could not be loaded.</summary>
-internal sealed record StateLoadFailed(StoredSnapshot Snapshot, string Reason);
+internal sealed record StateLoadFailed(StoredSnapshot Snapshot, string Reason, LoadObstacle Obstacle = LoadObstacle.Snapshot);
+
+/// <summary>The cause of a failed load, which decides whether another copy of the snapshot can help.</summary>
+internal enum LoadObstacle
+{
+    /// <summary>The snapshot is damaged, or is not trusted.</summary>
+    Snapshot,
+
+    /// <summary>The state machine has thrown.</summary>
+    StateMachine,
+
+    /// <summary>The state does not fit into the heap.</summary>
+    Memory,
+}
 
 /// <summary>Instructs the snapshotter to write a point-in-time view of the state machine to the snapshot store.</summary>
 internal sealed record WriteSnapshot(ViewTaken View, Configuration Configuration, long ConfigurationIndex);

@@ -148,6 +148,8 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
             "Start this server with the previous build and settings (docs/operations/state-faults.md, Replay differs)",
         { IsOfReplayCheck: true } =>
             "Fix the cause, or start this server with the previous build (docs/operations/state-faults.md, Replay differs)",
+        _ when Cause.GetBaseException() is OutOfMemoryException =>
+            "Give this server more memory, and restart it (docs/operations/troubleshooting.md, Too little memory)",
         { IsUnreadable: true } => "Start this server with the previous release, or with one that can read the entry "
             + "(docs/guide/serialization.md, Evolving commands and state)",
         _ => "Fix the state machine, which must return a refusal as a result, or skip the entry "
