@@ -584,6 +584,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. WebService,
         .. Subtle,
         .. Levels,
+        .. WholeCopies,
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

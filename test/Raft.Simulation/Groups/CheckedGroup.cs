@@ -110,6 +110,9 @@ internal sealed class CheckedGroup
     /// <summary>The time until which each server's disk is down to its reserve.</summary>
     public Dictionary<ServerId, long> LowDisksUntil { get; } = [];
 
+    /// <summary>The exception with which each server's state machine fails to load any snapshot.</summary>
+    public Dictionary<ServerId, Exception> LoadFailures { get; } = [];
+
     public static ServerId IdOf(int number) => new($"n{number}");
 
     public SimulatedServer Server(ServerId id) =>
@@ -160,7 +163,7 @@ internal sealed class CheckedGroup
             MeasureDisk = () => MeasureDisk(server.Id),
             RestoreResources = _swarm.IsDurable
                 ? Uploads.Restart(server.Disk, () => NewTrialMachine(server), Rules.Report)
-                : RestoreResources.Unlimited,
+                : RestoreResources.Unlimited with { CreateTrialMachine = () => NewDetachedMachine(server) },
         });
     }
 
@@ -335,17 +338,24 @@ internal sealed class CheckedGroup
         return (isLow ? reserve / 2 : 10 * reserve, 20 * reserve);
     }
 
-    private DurableRegisters NewTrialMachine(SimulatedServer server)
-    {
-        var machine = new RegisterMachine(
-            static (in _) => { }, static (_, _, _) => { }, static (_, _, _) => { }, static (_, _, _, _) => { })
+    private RegisterMachine NewDetachedMachine(SimulatedServer server) =>
+        new(static (in _) => { }, static (_, _, _) => { }, static (_, _, _) => { }, static (_, _, _, _) => { })
         {
+            BeforeInstall = () => FailLoadIfBroken(server),
             Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied, Rules.Locks.OnImported) : null,
-            Entities = new EntityTable(new MemoryEventStore(), Rules.Entities.CheckApplied),
+            Entities = _swarm.IsDurable ? new EntityTable(new MemoryEventStore(), Rules.Entities.CheckApplied) : null,
         };
-        return new DurableRegisters(
-            machine, new SimulatedState(_random), () => _random.Chance(10 * StateMachineFaultRate),
-            violation => Rules.Report($"durable state machine contract violated in a trial on {server.Id}: {violation}"));
+
+    private DurableRegisters NewTrialMachine(SimulatedServer server) => new(
+        NewDetachedMachine(server), new SimulatedState(_random), () => _random.Chance(10 * StateMachineFaultRate),
+        violation => Rules.Report($"durable state machine contract violated in a trial on {server.Id}: {violation}"));
+
+    private void FailLoadIfBroken(SimulatedServer server)
+    {
+        if (LoadFailures.TryGetValue(server.Id, out var failure))
+        {
+            throw failure;
+        }
     }
 
     private IStateMachine WrapIfDurable(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable
@@ -377,6 +387,7 @@ internal sealed class CheckedGroup
             (index, restored, registers, digest) => Rules.CheckManualRestore(server, index, restored, registers, digest))
         {
             SupportedVersion = version,
+            BeforeInstall = () => FailLoadIfBroken(server),
             IsCanonical = _swarm.Settings.AreChecksEnabled,
             MayOpenWithPoison = _swarm.IsDurable,
             AcceptsPoison = () => server.AppliesPoisonCommands,

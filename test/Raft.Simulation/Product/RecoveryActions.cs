@@ -167,11 +167,12 @@ internal static class RecoveryActions
         await ExclusivelyAsync(run, service, async () =>
         {
             var rewind = BeginRewind(service, key => service.Peek(survivor, key));
+            var lastWrite = FindLastCommittedWrite(survivor);
             Lose(group, survivor);
             await run.WaitAsync();
             if (run.Random.Chance(0.2))
             {
-                await run.Cluster.TryAsync(BackupFile.WriteAsync(run.Cluster, [service], allowsStale: true));
+                await run.Cluster.TryAsync(BackUpSurvivorAsync(service, lastWrite));
             }
 
             group.Accept(survivor.Id);
@@ -179,6 +180,35 @@ internal static class RecoveryActions
             await run.Cluster.UntilAsync(() => group.Leader is not null);
             rewind.End = run.Cluster.Now;
         });
+    }
+
+    /// <summary>Returns the index of the last committed write in a replica's journal; 0 if it is unknown.</summary>
+    private static long FindLastCommittedWrite(Replica replica)
+    {
+        if (replica.Group.Leader?.Node is not { } leader || replica.Node is not { } node)
+        {
+            return 0;
+        }
+
+        for (var index = Math.Min(leader.CommitIndex, node.DurableIndex); index > node.Log.BaseIndex; index--)
+        {
+            if (node.Log.SlotAt(index).Kind is EntryKind.Command or EntryKind.Transaction
+                && node.Log.TermAt(index) == leader.Log.TermAt(index))
+            {
+                return index;
+            }
+        }
+
+        return 0;
+    }
+
+    private static async Task BackUpSurvivorAsync(Service service, long lastWrite)
+    {
+        var backup = await BackupFile.WriteAsync(service.Cluster, [service], allowsStale: true);
+        if (backup.Index < lastWrite)
+        {
+            service.Cluster.Report($"a survivor's backup lacks its log; {service.Name} at {backup.Index} of {lastWrite}");
+        }
     }
 
     // A leader may apply entries that only its followers have synced. Its state then promises more than its disk can keep.

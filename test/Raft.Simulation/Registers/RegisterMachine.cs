@@ -179,6 +179,9 @@ internal sealed class RegisterMachine(
     /// </summary>
     public bool MayOpenWithPoison { get; init; }
 
+    /// <summary>Runs before a restore installs its state, and may throw to fail it.</summary>
+    public Action BeforeInstall { get; init; } = static () => { };
+
     /// <summary>Returns a register's value, for scenarios and invariants.</summary>
     public long ValueOf(int key) => _registers.GetValueOrDefault(key);
 
@@ -215,6 +218,7 @@ internal sealed class RegisterMachine(
 
     private void Install(long lastIndex, long origin, SortedDictionary<int, long> registers, List<ReadOnlyMemory<byte>> keys)
     {
+        BeforeInstall();
         Keys?.Restore(keys);
         _registers = registers;
         _restored = origin;

@@ -28,7 +28,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
             return () => Compare(role, RoleOf(server));
         }),
 
-        // The current term. In this fact and the next six, ">=" may replace "=".
+        // The current term. In this fact and the next seven, ">=" may replace "=".
         new(
             "term SERVER = TERM",
             NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Term ?? server.Disk.Durable.Term)),
@@ -52,6 +52,9 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
 
         // The number of stored snapshots, including partial ones.
         new("snapshots SERVER = COUNT", NumberFact(static (_, server) => server.Disk.Snapshots.Count)),
+
+        // The number of snapshots that the server has begun to take or to receive.
+        new("snapshots-begun SERVER = COUNT", NumberFact(static (_, server) => server.Disk.Durable.SnapshotNumber)),
 
         // The voters of the current configuration.
         new("voters SERVER = SERVER SERVER ...", VotersFact),

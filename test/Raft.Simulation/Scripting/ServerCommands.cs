@@ -78,9 +78,21 @@ internal static class ServerCommands
             snapshots.Damage((number - 0.5) / snapshots.Chunks, isLost: true);
         }),
 
-        // Makes the state machine apply poison commands instead of throwing.
+        // Makes the state machine throw when it loads a snapshot, or run out of memory.
+        new("fail-loads SERVER [memory]", static (world, tokens) =>
+        {
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            world.Group.LoadFailures[server.Id] =
+                tokens.TakeIf("memory") ? new InsufficientMemoryException() : new InvalidDataException("an unknown format");
+        }),
+
+        // Makes the state machine apply poison commands instead of throwing, and ends fail-loads.
         new("repair-machine SERVER", static (world, tokens) =>
-            world.Server(tokens.TakeServer(), tokens.Line).AppliesPoisonCommands = true),
+        {
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            server.AppliesPoisonCommands = true;
+            world.Group.LoadFailures.Remove(server.Id);
+        }),
 
         // Kills the process. It restarts with an empty disk.
         new(
@@ -116,6 +128,7 @@ internal static class ServerCommands
     {
         world.Group.Network.HealAll();
         world.Group.LowDisksUntil.Clear();
+        world.Group.LoadFailures.Clear();
         foreach (var server in world.Group.Servers)
         {
             if (server.Disk.IsForeign)
