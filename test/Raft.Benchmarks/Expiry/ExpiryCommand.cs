@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Raft.Benchmarks.Processes;
 using Raft.Collections;
 using Raft.Collections.StateMachine;
+using Raft.Hosting;
 using Raft.Messages;
 using Raft.TestKit;
 
