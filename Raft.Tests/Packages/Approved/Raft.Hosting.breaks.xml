@@ -2,64 +2,22 @@
 <!-- https://learn.microsoft.com/dotnet/fundamentals/package-validation/diagnostic-ids -->
 <Suppressions xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xmlns:xsd="http://www.w3.org/2001/XMLSchema">
   <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>F:Raft.Hosting.RaftBuilder.DefaultDictionaryGroup</Target>
+    <DiagnosticId>CP0001</DiagnosticId>
+    <Target>T:RaftBackupExtensions</Target>
     <Left>lib/net10.0/Raft.Hosting.dll</Left>
     <Right>lib/net10.0/Raft.Hosting.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>F:Raft.Hosting.RaftBuilder.DefaultLockGroup</Target>
+    <DiagnosticId>CP0001</DiagnosticId>
+    <Target>T:RaftDictionaryExtensions</Target>
     <Left>lib/net10.0/Raft.Hosting.dll</Left>
     <Right>lib/net10.0/Raft.Hosting.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>M:Raft.Hosting.RaftBuilder.AddDictionary``2(System.String,System.String)</Target>
-    <Left>lib/net10.0/Raft.Hosting.dll</Left>
-    <Right>lib/net10.0/Raft.Hosting.dll</Right>
-    <IsBaselineSuppression>true</IsBaselineSuppression>
-  </Suppression>
-  <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>M:Raft.Hosting.RaftBuilder.AddLocks(System.String,Raft.Locks.CoordinationSettings)</Target>
-    <Left>lib/net10.0/Raft.Hosting.dll</Left>
-    <Right>lib/net10.0/Raft.Hosting.dll</Right>
-    <IsBaselineSuppression>true</IsBaselineSuppression>
-  </Suppression>
-  <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>M:Raft.Hosting.RaftBuilder.AddSharedSettings(Microsoft.Extensions.Configuration.IConfigurationBuilder,System.String,System.Boolean,System.String)</Target>
-    <Left>lib/net10.0/Raft.Hosting.dll</Left>
-    <Right>lib/net10.0/Raft.Hosting.dll</Right>
-    <IsBaselineSuppression>true</IsBaselineSuppression>
-  </Suppression>
-  <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>M:Raft.Hosting.RaftRuntime.get_Archive</Target>
-    <Left>lib/net10.0/Raft.Hosting.dll</Left>
-    <Right>lib/net10.0/Raft.Hosting.dll</Right>
-    <IsBaselineSuppression>true</IsBaselineSuppression>
-  </Suppression>
-  <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>M:Raft.Hosting.RaftRuntime.get_Backups</Target>
-    <Left>lib/net10.0/Raft.Hosting.dll</Left>
-    <Right>lib/net10.0/Raft.Hosting.dll</Right>
-    <IsBaselineSuppression>true</IsBaselineSuppression>
-  </Suppression>
-  <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>M:Raft.Hosting.RaftRuntime.get_Locks</Target>
-    <Left>lib/net10.0/Raft.Hosting.dll</Left>
-    <Right>lib/net10.0/Raft.Hosting.dll</Right>
-    <IsBaselineSuppression>true</IsBaselineSuppression>
-  </Suppression>
-  <Suppression>
-    <DiagnosticId>CP0002</DiagnosticId>
-    <Target>M:Raft.Hosting.RaftRuntime.GetDictionary``2(System.String)</Target>
+    <DiagnosticId>CP0001</DiagnosticId>
+    <Target>T:RaftLockExtensions</Target>
     <Left>lib/net10.0/Raft.Hosting.dll</Left>
     <Right>lib/net10.0/Raft.Hosting.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
