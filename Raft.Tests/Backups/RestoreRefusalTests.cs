@@ -84,8 +84,9 @@ public sealed class RestoreRefusalTests
         public IStateMachineSnapshot TakeSnapshot() =>
             new StreamSnapshot(stream => stream.Write(BitConverter.GetBytes(_value), 0, bytes));
 
-        public IStateMachineRestore BeginRestore() =>
-            StreamRestore.Of(static stream => new BinaryReader(stream).ReadInt64(), value => _value = value);
+        public IStateMachineRestore BeginRestore() => StreamRestore.Of(
+            stream => bytes == sizeof(int) ? new BinaryReader(stream).ReadInt32() : new BinaryReader(stream).ReadInt64(),
+            value => _value = value);
     }
 
     private sealed class OtherCounter : Counter;
