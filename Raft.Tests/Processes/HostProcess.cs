@@ -21,7 +21,7 @@ internal sealed record HostOptions
 
     public ImmutableDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>Whether the process gets <c>Raft__AutoInit</c>, which 0.3.0 does not know.</summary>
+    /// <summary>Whether the process gets <c>Raft__AutoInit</c>, so that a new group serves without <c>init</c>.</summary>
     public bool AutoInit { get; init; } = true;
 
     /// <summary>The assembly to run.</summary>

@@ -21,13 +21,17 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
     public static string[] Versions =>
         [.. new DirectoryInfo(Root).GetDirectories().Select(static release => release.Name).Order(StringComparer.Ordinal)];
 
-    private string Servers => Path.Combine(folder, "servers.tar.gz");
+    /// <summary>The tarball with the directories of the three hosts.</summary>
+    public string Servers => Path.Combine(folder, "servers.tar.gz");
 
     private string Backup => Path.Combine(folder, "all.raftbackup");
 
     private string Messages => Path.Combine(folder, "messages.txt");
 
     private string Facts => Path.Combine(folder, "facts.json");
+
+    /// <summary>Returns a host's IP address. The recorded journals contain these, so they must not change.</summary>
+    public static string AddressOf(int number) => $"127.31.89.{number}";
 
     /// <summary>
     /// Records the current build's data. The hosts write some of it to snapshots, and the rest to the log after those
@@ -155,11 +159,8 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         Assert.True(code == 0, text);
     }
 
-    /// <summary>
-    /// Creates the group. n2 stores its data in SQLite, and the others in files. The recorded journals contain these
-    /// addresses, so they must not change.
-    /// </summary>
-    private HostGroup Group() => new(output, static number => $"127.31.89.{number}", static options => options with
+    /// <summary>Creates the group. n2 stores its data in SQLite, and the others in files.</summary>
+    private HostGroup Group() => new(output, AddressOf, static options => options with
     {
         Files = [Path.Combine(RepositoryFiles.Root, "hocon", "locks.conf")],
     });

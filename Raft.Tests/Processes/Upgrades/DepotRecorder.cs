@@ -11,7 +11,7 @@ namespace Raft.Tests.Processes.Upgrades;
 /// </summary>
 internal sealed class DepotRecorder(Release release, DepotRecording recording, ITestOutputHelper output) : IDisposable
 {
-    private readonly HostGroup _group = CreateGroup(release, output);
+    private readonly HostGroup _group = new(output, DepotRecording.AddressOf, release.AsDepot);
     private readonly PostgresFixture _postgres = new(allowExternalServer: false);
 
     public async Task RecordAsync()
@@ -46,10 +46,6 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         _group.Dispose();
         _postgres.Dispose();
     }
-
-    // A server that replays the recorded log tries these addresses, so they must be ones that nothing else uses.
-    public static HostGroup CreateGroup(Release release, ITestOutputHelper output) =>
-        new(output, static number => $"127.31.90.{number}", release.AsDepot);
 
     /// <summary>Returns the variables that every recorded server has.</summary>
     public static ImmutableDictionary<string, string> EnvironmentOf(HostGroup group, HostProcess host) =>

@@ -37,6 +37,9 @@ internal sealed record DepotRecording(string Folder)
 
     public static DepotRecording Of(string version) => new(Path.Combine(RecordedRelease.Root, version, "depot"));
 
+    // A server that replays the recorded log tries these addresses, so they must be ones that nothing else uses.
+    public static string AddressOf(int number) => $"127.31.90.{number}";
+
     /// <summary>Returns the ID of a recorded server.</summary>
     public static string ServerOf(string name) => name switch
     {

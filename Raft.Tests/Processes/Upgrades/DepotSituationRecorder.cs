@@ -9,7 +9,7 @@ namespace Raft.Tests.Processes.Upgrades;
 /// </summary>
 internal sealed class DepotSituationRecorder(Release release, DepotRecording recording, ITestOutputHelper output) : IDisposable
 {
-    private readonly HostGroup _group = DepotRecorder.CreateGroup(release, output);
+    private readonly HostGroup _group = new(output, DepotRecording.AddressOf, release.AsDepot);
 
     public Task RecordAsync()
     {

@@ -17,8 +17,7 @@ internal sealed record Release(string Version, string HostDirectory, string Depo
         return new Release(version, Path.Combine(Spawner.Run("bash", script, version).Trim(), "host"), depot.Trim(), "depot.dll");
     }
 
-    public HostOptions AsHost(HostOptions options) =>
-        options with { ProgramDirectory = HostDirectory, AutoInit = Version != "0.3.0" };
+    public HostOptions AsHost(HostOptions options) => options with { ProgramDirectory = HostDirectory };
 
     public HostOptions AsDepot(HostOptions options) =>
         AsHost(options) with { ProgramDirectory = DepotDirectory, Assembly = DepotAssembly, Command = "depot" };

@@ -6,20 +6,23 @@ namespace Raft.Tests.Processes.Upgrades;
 
 /// <summary>
 /// Upgrades three processes from the previous release under load, rolls them back, and upgrades them again. The load uses every
-/// process, so the clients of each release talk to the leaders of both.
+/// process, so the clients of each release talk to the leaders of both. Groups at level 1 come from the recording of 0.3.0.
 /// </summary>
 public abstract class RollingUpgradeTests : IDisposable
 {
-    private readonly ITestOutputHelper _output;
-    private readonly Release _old = Release.Build("0.3.0");
+    private readonly Release _old = Release.Build("0.4.0");
     private readonly Release _new = Release.Current;
     private readonly Dictionary<HostProcess, Release> _running = [];
 
-    private protected RollingUpgradeTests(ITestOutputHelper output)
+    /// <param name="output">The test output.</param>
+    /// <param name="address">Returns the IP address that a server has in the recording.</param>
+    private protected RollingUpgradeTests(ITestOutputHelper output, Func<int, string> address)
     {
-        _output = output;
-        Group = new HostGroup(output);
+        Output = output;
+        Group = new HostGroup(output, address, static options => options);
     }
+
+    private protected ITestOutputHelper Output { get; }
 
     private protected HostGroup Group { get; }
 
@@ -29,11 +32,19 @@ public abstract class RollingUpgradeTests : IDisposable
     /// <summary>The groups to which the load writes.</summary>
     private protected abstract string[] Groups { get; }
 
-    [Fact]
-    public async Task Upgrade_and_rollback_under_load_keep_every_acknowledged_write()
+    /// <summary>The group of a key that the load does not use, and its path below <see cref="Prefix"/>.</summary>
+    private protected abstract (string Group, string Path) Counter { get; }
+
+    private static bool FinishEndsRollback => GroupLevel.Newest > GroupLevel.OfPreviousRelease;
+
+    [Theory]
+    [InlineData(GroupLevel.First)]
+    [InlineData(GroupLevel.OfPreviousRelease)]
+    public async Task Upgrade_and_rollback_under_load_keep_every_acknowledged_write(int level)
     {
         var (n1, n2, n3) = (Group.Hosts[0], Group.Hosts[1], Group.Hosts[2]);
-        await Task.WhenAll(Group.Hosts.Select(host => StartAsync(Group, host, _old, Group.Path("store"))));
+        await (level == GroupLevel.First ? StartFromRecordingAsync() : StartOldReleaseAsync());
+        await AssertLevelsAsync(_ => level);
         await using var load = StartLoad();
         await load.ProgressAsync();
 
@@ -58,16 +69,31 @@ public abstract class RollingUpgradeTests : IDisposable
 
         await ReplaceAsync(n1, _new, load);
         await ReplaceAsync(n2, _new, load);
-        await AssertFinishIsRefusedAsync(n1, n3, load);
-        await ReplaceAsync(n3, _new, load);
-        await AssertLevelAsync(GroupLevel.First);
-        await Poll.UntilPassedAsync(() => _new.RunAsync(n1, "upgrade", "finish"));
-        await Poll.UntilPassedAsync(() => AssertLevelAsync(GroupLevel.Newest));
+        await AssertLevelsAsync(_ => level);
+        await AssertRollbackAfterIncrementAsync(n1, load);
+        if (FinishEndsRollback)
+        {
+            await AssertFinishIsRefusedAsync(n2, n3, load);
+        }
 
-        // The old release meets the new level first in the log, and then in a snapshot.
-        await AssertOldReleaseServesNothingAsync(n3, load);
-        await TakeSnapshotsAsync(n2);
-        await AssertOldReleaseServesNothingAsync(n2, load);
+        await ReplaceAsync(n1, _new, load);
+        await ReplaceAsync(n3, _new, load);
+        await AssertLevelsAsync(group => group == Counter.Group ? Math.Max(level, GroupLevel.ExactExpiry) : level);
+        await Poll.UntilPassedAsync(() => _new.RunAsync(n1, "upgrade", "finish"));
+        await Poll.UntilPassedAsync(() => AssertLevelsAsync(static _ => GroupLevel.Newest));
+
+        if (FinishEndsRollback)
+        {
+            // The old release meets the new level first in the log, and then in a snapshot.
+            await AssertOldReleaseServesNothingAsync(n3, load);
+            await TakeSnapshotsAsync(n2);
+            await AssertOldReleaseServesNothingAsync(n2, load);
+        }
+        else
+        {
+            await ReplaceAsync(n3, _old, load);
+            await LeadAndVerifyAsync(n3, load);
+        }
 
         await load.PauseAsync();
         await load.CheckAsync();
@@ -85,6 +111,18 @@ public abstract class RollingUpgradeTests : IDisposable
 
     /// <summary>Returns whether a server responds to any read from its own state.</summary>
     private protected abstract Task<bool> ServesStaleReadsAsync(HostProcess host);
+
+    /// <summary>Starts the old release on recorded groups at level 1, and removes what the load's checks refuse.</summary>
+    private protected abstract Task StartFromRecordingAsync();
+
+    private protected Task StartOldReleaseAsync() =>
+        Task.WhenAll(Group.Hosts.Select(host => StartOldReleaseAsync(host, awaitsReadiness: true)));
+
+    private protected Task StartOldReleaseAsync(HostProcess host, bool awaitsReadiness) =>
+        StartAsync(Group, host, _old, Group.Path("store"), awaitsReadiness);
+
+    private protected Task RunOldRaftctlAsync(HostProcess host, params string[] arguments) =>
+        Poll.UntilPassedAsync(() => _old.RunAsync(host, arguments));
 
     private void Launch(HostGroup group, HostProcess host, Release release, string store)
     {
@@ -194,8 +232,8 @@ public abstract class RollingUpgradeTests : IDisposable
         await _new.RunAsync(leader, "backup", "create", Group.Path("new.raftbackup"));
         await Poll.UntilPassedAsync(() => _new.RunAsync(leader, "archive", "verify"));
 
-        using HostGroup fromBackup = new(_output, size: 1), fromArchive = new(_output, size: 1);
-        await StartAsync(fromBackup, fromBackup.Hosts[0], _old, "none");
+        using HostGroup fromBackup = CreateWaitingCluster(), fromArchive = CreateWaitingCluster();
+        await StartAsync(fromBackup, fromBackup.Hosts[0], _old, "none", awaitsReadiness: false);
         await Poll.UntilPassedAsync(
             () => _old.RunAsync(fromBackup.Hosts[0], "backup", "restore", Group.Path("new.raftbackup"), "--yes"));
         Assert.Equal(contents, await load.ReadContentsAsync(fromBackup.Hosts[0]));
@@ -209,6 +247,24 @@ public abstract class RollingUpgradeTests : IDisposable
         await Poll.UntilPassedAsync(() => _old.RunAsync(fromArchive.Hosts[0], "archive", "restore", "--latest", "--yes"));
         Assert.Equal(contents, await load.ReadContentsAsync(fromArchive.Hosts[0]));
         load.Resume();
+
+        HostGroup CreateWaitingCluster() => new(Output, static options => options with { AutoInit = false }, size: 1);
+    }
+
+    /// <summary>Sends a command that raises a group from level 1, and then rolls back the leader that has taken it.</summary>
+    private async Task AssertRollbackAfterIncrementAsync(HostProcess host, IUpgradeLoad load)
+    {
+        await LeadAndVerifyAsync(host, load);
+        long? sum = null;
+        await Poll.UntilPassedAsync(
+            async () => sum = (long)(await SendAsync(host, HttpMethod.Post, $"{Counter.Path}&add=5"))["value"]!);
+
+        await ReplaceAsync(host, _old, load);
+        await LeadAndVerifyAsync(host, load);
+
+        await Poll.UntilPassedAsync(
+            async () => Assert.Equal($"{sum}", (string?)await SendAsync(host, HttpMethod.Get, Counter.Path)));
+        await SendAsync(host, HttpMethod.Delete, Counter.Path);
     }
 
     private async Task AssertFinishIsRefusedAsync(HostProcess leader, HostProcess outdated, IUpgradeLoad load)
@@ -227,11 +283,11 @@ public abstract class RollingUpgradeTests : IDisposable
         }
     }
 
-    private async Task AssertLevelAsync(int level)
+    private async Task AssertLevelsAsync(Func<string, int> levelOf)
     {
         foreach (var (host, group) in Group.Hosts.SelectMany(host => Groups.Select(group => (host, group))))
         {
-            Assert.Equal(level, (int)(await StatusAsync(host, group))["level"]!);
+            Assert.Equal((group, levelOf(group)), (group, (int)(await StatusAsync(host, group))["level"]!));
         }
     }
 
@@ -254,8 +310,10 @@ public abstract class RollingUpgradeTests : IDisposable
             }
 
             Assert.Equal(503, ready.Status);
-            Assert.All(Groups, group => Assert.Matches(
-                $"raft/{group}/{host.Id} .*{StoredFormat.FromLaterVersion}", host.Output[earlierOutput..]));
+
+            // A server that can read all of a level's formats names the level instead.
+            var reason = $"({StoredFormat.FromLaterVersion}|supports level {GroupLevel.OfPreviousRelease}, not)";
+            Assert.All(Groups, group => Assert.Matches($"raft/{group}/{host.Id} .*{reason}", host.Output[earlierOutput..]));
         });
         await load.ProgressAsync(except: host);
         Assert.Equal(503, (await host.Client.GetPathAsync(PathOf("health/ready"))).Status);
@@ -290,11 +348,13 @@ public abstract class RollingUpgradeTests : IDisposable
 
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
-public sealed class HostUpgradeTests(ITestOutputHelper output) : RollingUpgradeTests(output)
+public sealed class HostUpgradeTests(ITestOutputHelper output) : RollingUpgradeTests(output, RecordedRelease.AddressOf)
 {
     private protected override string Prefix => "/";
 
     private protected override string[] Groups => ["kv"];
+
+    private protected override (string Group, string Path) Counter => ("kv", "kv?key=hits");
 
     private protected override HostOptions Deploy(HostGroup group, HostProcess host, Release release) =>
         release.AsHost(host.Options);
@@ -303,15 +363,35 @@ public sealed class HostUpgradeTests(ITestOutputHelper output) : RollingUpgradeT
 
     private protected override async Task<bool> ServesStaleReadsAsync(HostProcess host) =>
         (await host.Client.GetAsync("list-l4", "stale")).Outcome == KnownOutcome.Done;
+
+    private protected override async Task StartFromRecordingAsync()
+    {
+        var recording = new RecordedRelease(Path.Combine(RecordedRelease.Root, RecordedRelease.FirstVersion), Output);
+        await DataTarball.UnpackAsync(recording.Servers, Group.Path(string.Empty));
+        foreach (var host in Group.Hosts)
+        {
+            Directory.Delete(Path.Combine(host.Options.DataDirectory, "locks"), recursive: true);
+        }
+
+        await StartOldReleaseAsync();
+        foreach (var key in (await Group.ConvergedAsync()).Keys.Keys)
+        {
+            await Poll.ReadUntilAsync(
+                () => Group.Hosts[0].Client.AdministerAsync(HttpMethod.Delete, $"/kv/{key}"),
+                static response => response.Status is 200 or 404);
+        }
+    }
 }
 
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
-public sealed class ApplicationUpgradeTests(ITestOutputHelper output) : RollingUpgradeTests(output)
+public sealed class ApplicationUpgradeTests(ITestOutputHelper output) : RollingUpgradeTests(output, DepotRecording.AddressOf)
 {
     private protected override string Prefix => "/raft";
 
     private protected override string[] Groups => ["orders", "ledger", "collections", "locks", "entities"];
+
+    private protected override (string Group, string Path) Counter => ("collections", "kv?dictionary=stock&key=hits");
 
     private protected override HostOptions Deploy(HostGroup group, HostProcess host, Release release) =>
         release.AsDepot(host.Options) with
@@ -324,4 +404,26 @@ public sealed class ApplicationUpgradeTests(ITestOutputHelper output) : RollingU
 
     private protected override async Task<bool> ServesStaleReadsAsync(HostProcess host) =>
         (await host.Client.GetPathAsync("/stale")).Text == "true";
+
+    private protected override async Task StartFromRecordingAsync()
+    {
+        // The recorded server is the only member of its groups.
+        var n1 = Group.Hosts[0];
+        await DepotRecording.Of(RecordedRelease.FirstVersion).UnpackAsync("files", n1.Options.DataDirectory);
+        DataTarball.DeleteOrigins(n1.Options.DataDirectory);
+        await Task.WhenAll(Group.Hosts.Select(host => StartOldReleaseAsync(host, awaitsReadiness: host == n1)));
+        foreach (var host in Group.Hosts.Skip(1))
+        {
+            await RunOldRaftctlAsync(n1, "member", "add", host.Id, $"{Group.AddressOf(host)}");
+            using var added = new DepotClient(host);
+            await added.AwaitReadinessAsync();
+        }
+
+        using var depot = new DepotClient(n1);
+        foreach (var effects in new[] { "timers", "outbox" })
+        {
+            await depot.SendAsync($"POST /raft/{effects}/drop?all=true");
+            await depot.SendAsync($"POST /raft/{effects}/resume");
+        }
+    }
 }
