@@ -19,7 +19,7 @@ internal static class GroupInit
             // Without an identity the request opens nothing, but it waits for the leader of a group that has just started.
             var leaders = await client.RequestAsync<ConfigurationInfo>(new OpenGroup(default), null, cancellationToken)
                 .ConfigureAwait(false);
-            if (leaders.Configuration.IsAwaitingRestore)
+            if (leaders.Configuration.IsWaiting)
             {
                 await CheckAsync(client, leaders.Configuration, options, cancellationToken).ConfigureAwait(false);
                 waiting.Add((client, leaders.Configuration.Identity));
@@ -49,7 +49,7 @@ internal static class GroupInit
                 throw new RaftRequestException(new ConfigurationRefused("a new group has replaced it meanwhile; begin again"));
             }
 
-            if (info is { IsCommitted: true, Configuration.IsAwaitingRestore: false })
+            if (info is { IsCommitted: true, Configuration.IsWaiting: false })
             {
                 return;
             }
@@ -109,7 +109,7 @@ internal static class GroupInit
 
             // The group may need no init, or another operator was faster.
             var isOpen = members.Exists(
-                static member => member.Status is { Configuration: { IsEmpty: false, IsAwaitingRestore: false } });
+                static member => member.Status is { Configuration: { IsEmpty: false, IsWaiting: false } });
             if (isOpen || FindObstacle(members, options) is not { } obstacle)
             {
                 return;

@@ -216,7 +216,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         Leader = address;
         Identity = identity;
         _term = status.Term;
-        _isProvisional = status.Configuration.IsAwaitingRestore && !wasBound;
+        _isProvisional = status.Configuration.IsWaiting && !wasBound;
         if (FollowsMembership)
         {
             // A nonvoter may be lagging or distant, so it receives requests only if it is listed in the contacts.

@@ -70,7 +70,7 @@ internal sealed class NodeStatusReporter(
             Integrity = health.Integrity.Status,
             Archive = state.Metrics.DescribeArchive?.Invoke(),
             HasBackupKey = state.Metrics.HasBackupKey,
-            NewGroup = state.Configuration.IsAwaitingRestore ? state.Init.Status : null,
+            NewGroup = state.Configuration.IsWaiting ? state.Init.Status : null,
             Upgrade = new(level, state.SupportedLevel, CanRollBack: storedLevel <= GroupLevel.OfPreviousRelease)
             {
                 Waiting = GroupLevel.FeaturesAbove(level),

@@ -43,7 +43,7 @@ internal sealed record RaftEnvironment(
     public bool ListensBeforeBootstrap { get; init; }
 
     /// <summary>Decides whether a new group waits for an operator.</summary>
-    public State.InitRule Init { get; init; } = State.InitRule.Automatic;
+    public Phases.InitRule Init { get; init; } = Phases.InitRule.Automatic;
 
     /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>
     public Elections.ElectionRateLimiter? Elections { get; init; }

@@ -19,7 +19,7 @@ internal sealed partial class RaftNode
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
-            case Read or ReadChanges or OpenExport when _state.Configuration.IsAwaitingRestore:
+            case Read or ReadChanges or OpenExport when _state.Configuration.IsWaiting:
                 _output.Reply(new Unavailable(OpenGroup.Reason));
                 break;
             case OpenExport open when open.Group != _state.Identity.Group:

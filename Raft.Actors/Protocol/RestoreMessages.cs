@@ -66,14 +66,14 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
     internal bool IsForeign { get; init; }
 
     /// <summary>
-    /// Whether the leader refuses the request unless the group still <see cref="Configuration.IsAwaitingRestore"/>. Another
+    /// Whether the leader refuses the request unless the group still <see cref="Configuration.IsWaiting"/>. Another
     /// operator may have opened the group since this restore began, and the writes since then would be lost.
     /// </summary>
     internal bool IsForWaitingGroup { get; init; }
 }
 
 /// <summary>
-/// Lets a group that <see cref="Configuration.IsAwaitingRestore"/> serve. The response is the leader's
+/// Lets a group that <see cref="Configuration.IsWaiting"/> serve. The response is the leader's
 /// <see cref="ConfigurationInfo"/>. Repeat the request until that is committed, and no longer waits.
 /// </summary>
 /// <param name="Group">The group that is meant. A retry may reach its successor, which must go on waiting.</param>

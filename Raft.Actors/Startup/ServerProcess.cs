@@ -3,7 +3,7 @@ using System.Net;
 using Raft.Actors.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Node.Elections;
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Phases;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;

@@ -212,7 +212,7 @@ public sealed class InitTests : IDisposable
     // Without an identity, the request only waits for a leader.
     private static async Task<bool> WaitsAsync(RaftRuntime runtime, string group) =>
         (await runtime.GetClient(group).RequestAsync<ConfigurationInfo>(new OpenGroup(default), TimeSpan.FromMinutes(1)))
-            .Configuration.IsAwaitingRestore;
+            .Configuration.IsWaiting;
 
     private async Task<WebApplication> StartAsync(string environment, string[] groups, params string[] settings)
     {

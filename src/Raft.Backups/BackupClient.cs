@@ -214,7 +214,7 @@ public sealed class BackupClient
                 .ConfigureAwait(false);
 
             // A group that has waited for its restore serves only after all groups are replaced.
-            await ForEachAsync(RaftOutcome.Unknown, plan => plan.Configuration.IsAwaitingRestore
+            await ForEachAsync(RaftOutcome.Unknown, plan => plan.Configuration.IsWaiting
                 ? GroupInit.OpenAsync(plan.Target.Client, plan.Configuration.Identity, options.RetryTimeout, cancellationToken)
                 : Task.CompletedTask).ConfigureAwait(false);
             plans.FindAll(static plan => plan.Replaced is not null).ForEach(static plan => plan.Target.Replaced!.DeleteExpired());
@@ -399,7 +399,7 @@ public sealed class BackupClient
                 await target.RequireOwnLeaderAsync(run.CancellationToken).ConfigureAwait(false);
                 var upload = await run.PlanUploadAsync(group, target.Client).ConfigureAwait(false);
                 var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
-                if (group.IsForWaitingGroup && !configuration.IsAwaitingRestore)
+                if (group.IsForWaitingGroup && !configuration.IsWaiting)
                 {
                     throw new BackupException(CompleteRestore.NoLongerWaits);
                 }
@@ -425,7 +425,7 @@ public sealed class BackupClient
     /// <summary>One group of a backup, the group that it replaces, that group's configuration, and the upload to it.</summary>
     private sealed record RestorePlan(BackupGroup Group, GroupBackup Target, Configuration Configuration, GroupRestore Upload)
     {
-        public bool ReplacesData => Upload.ReplacesData && !Configuration.IsAwaitingRestore;
+        public bool ReplacesData => Upload.ReplacesData && !Configuration.IsWaiting;
 
         public bool ReplacesOtherData => Group.IsForeign && ReplacesData;
 

@@ -76,7 +76,7 @@ public sealed class Configuration : IEquatable<Configuration>
     /// Whether the group refuses commands and reads, because it is new and may replace a lost one
     /// (docs/internals/membership.md, A new group waits). Callers cannot see it, so equality ignores it.
     /// </summary>
-    internal bool IsAwaitingRestore { get; init; }
+    internal bool IsWaiting { get; init; }
 
     /// <summary>
     /// The <see cref="GroupLevel"/> from this configuration on. It never decreases. Clients get it in
@@ -165,17 +165,17 @@ public sealed class Configuration : IEquatable<Configuration>
         (IsEmpty ? "no servers" : string.Join(", ", Servers))
         + (StateMachineVersion == 0 ? string.Empty : $", version {StateMachineVersion}");
 
-    /// <summary>Returns a copy of this configuration in which the group is no longer <see cref="IsAwaitingRestore"/>.</summary>
+    /// <summary>Returns a copy of this configuration in which the group is no longer <see cref="IsWaiting"/>.</summary>
     internal Configuration Opened() => new(Servers, Identity, StateMachineVersion) { Recoveries = Recoveries, Level = Level };
 
     internal Configuration AtLevel(int level) =>
         new(Servers, Identity, StateMachineVersion)
         {
             Recoveries = Recoveries,
-            IsAwaitingRestore = IsAwaitingRestore,
+            IsWaiting = IsWaiting,
             Level = level,
         };
 
     private Configuration Copy(ImmutableArray<Server> servers, int version) =>
-        new(servers, Identity, version) { Recoveries = Recoveries, IsAwaitingRestore = IsAwaitingRestore, Level = Level };
+        new(servers, Identity, version) { Recoveries = Recoveries, IsWaiting = IsWaiting, Level = Level };
 }

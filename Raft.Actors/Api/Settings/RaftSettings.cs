@@ -288,7 +288,7 @@ internal sealed record RaftSettings
 
     /// <summary>
     /// Whether the process archives the group's log. The server then retains the entries that the archive lacks, and a group that
-    /// it bootstraps is <see cref="Configuration.IsAwaitingRestore"/>.
+    /// it bootstraps is <see cref="Configuration.IsWaiting"/>.
     /// </summary>
     internal bool IsLogArchived { get; init; }
 

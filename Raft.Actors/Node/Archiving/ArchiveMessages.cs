@@ -65,8 +65,8 @@ internal sealed record AppliedEntries(GroupIdentity Group, long Term, long LastA
     /// <summary>The address of the leader, if that is another server; otherwise null.</summary>
     public string? LeaderAddress { get; init; }
 
-    /// <inheritdoc cref="Configuration.IsAwaitingRestore"/>
-    public bool IsAwaitingRestore { get; init; }
+    /// <inheritdoc cref="Configuration.IsWaiting"/>
+    public bool IsWaiting { get; init; }
 
     /// <summary>Whether only an operator may open a group that waits.</summary>
     public bool NeedsInit { get; init; }

@@ -81,8 +81,8 @@ internal sealed class ArchiveSource(NodeState state, NodeOutput output, StateMac
             HasLostFiles = state.Safety.LostFiles is not null,
             Staleness = staleness,
             LeaderAddress = isLeader ? null : state.LeaderAddress,
-            IsAwaitingRestore = state.Configuration.IsAwaitingRestore,
-            NeedsInit = state.Configuration.IsAwaitingRestore && state.Init.NeedsInit != false,
+            IsWaiting = state.Configuration.IsWaiting,
+            NeedsInit = state.Configuration.IsWaiting && state.Init.NeedsInit != false,
             PreviousTerm = request.After is { } previous ? log.TermAt(previous) : null,
             Skips = state.Log.Skips.Committed(state.CommitIndex),
         };

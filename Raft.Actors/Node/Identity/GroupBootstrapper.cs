@@ -369,7 +369,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
 
         // One voter suffices, or a coordinator that lacks the store's URL would let the group serve empty.
         var waits = MustWait || _mustWaitForPeer;
-        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsAwaitingRestore = waits, Level = _commonLevel };
+        return new Configuration(first.Servers, GroupIdentity.Of(first)) { IsWaiting = waits, Level = _commonLevel };
     }
 
     /// <summary>Writes the first entry on the coordinator and, once it is durable, sends it to the other voters.</summary>

@@ -87,7 +87,7 @@ internal sealed class ConfigurationChanges(
     public void OnOpenGroup(OpenGroup request)
     {
         var isMeant = request.Group == state.Configuration.Identity;
-        if (isMeant && state.Configuration.IsAwaitingRestore && !leadershipTransfer.IsInProgress && BlockedReason is null)
+        if (isMeant && state.Configuration.IsWaiting && !leadershipTransfer.IsInProgress && BlockedReason is null)
         {
             Append(state.Configuration.Opened());
         }

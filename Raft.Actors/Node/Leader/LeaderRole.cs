@@ -32,7 +32,7 @@ internal sealed partial class LeaderRole
             "{Server} became the leader of term {Term}, starting at index {Index}",
             _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
-        if (_state.Configuration.IsAwaitingRestore && _state.Init.Status is { NeedsInit: true } waiting)
+        if (_state.Configuration.IsWaiting && _state.Init.Status is { NeedsInit: true } waiting)
         {
             _output.Logger.Warning("{Server} waits for an operator: {Reason}", _state.Name, waiting.Describe(_state.Self));
         }
@@ -230,7 +230,7 @@ internal sealed partial class LeaderRole
         {
             _output.Reply(new Unavailable(stopped));
         }
-        else if (isRead && _state.Configuration.IsAwaitingRestore)
+        else if (isRead && _state.Configuration.IsWaiting)
         {
             _output.Reply(new Unavailable(OpenGroup.Reason));
         }

@@ -100,7 +100,7 @@ internal sealed class StateAdoption(
         return new Configuration(current.Servers, current.Identity, current.StateMachineVersion)
         {
             Recoveries = earlier.Add(new ForcedRecovery(Recovery.Term, opened.Term, opened.Index)),
-            IsAwaitingRestore = current.IsAwaitingRestore,
+            IsWaiting = current.IsWaiting,
             Level = current.Level,
         };
     }

@@ -1,5 +1,6 @@
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Membership;
+using Raft.Actors.Node.Phases;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.State;

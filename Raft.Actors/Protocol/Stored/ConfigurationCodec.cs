@@ -13,7 +13,7 @@ internal static class ConfigurationCodec
     private const byte HasMetadata = 0x40;
 
     // This flag is the group's. It is stored with each server, whose flags have room for it.
-    private const byte AwaitsRestore = 0x20;
+    private const byte Waits = 0x20;
 
     // The smallest encoded server, in bytes: a one-character ID, an empty address, the suffrage and the journal.
     private const int MinimumServerSize = 12;
@@ -57,7 +57,7 @@ internal static class ConfigurationCodec
             writer.Server(server.Id);
             writer.Text(server.Address);
             var flags = (server.AwaitsPromotion ? AwaitsPromotion : 0) | (server.Metadata.Count > 0 ? HasMetadata : 0);
-            flags |= configuration.IsAwaitingRestore ? AwaitsRestore : 0;
+            flags |= configuration.IsWaiting ? Waits : 0;
             writer.Byte((byte)((byte)server.Suffrage | flags));
             writer.Journal(server.Journal);
             if (server.Metadata.Count > 0)
@@ -74,11 +74,11 @@ internal static class ConfigurationCodec
         var identity = reader.Group();
         var recoveries = ReadRecoveries(ref reader);
         var servers = new Server[reader.Count(MinimumServerSize)];
-        var isAwaitingRestore = false;
+        var isWaiting = false;
         for (var i = 0; i < servers.Length; i++)
         {
             servers[i] = ReadServer(ref reader, out var flags);
-            isAwaitingRestore |= (flags & AwaitsRestore) != 0;
+            isWaiting |= (flags & Waits) != 0;
         }
 
         try
@@ -86,7 +86,7 @@ internal static class ConfigurationCodec
             return new Configuration(ImmutableCollectionsMarshal.AsImmutableArray(servers), identity, stateMachineVersion)
             {
                 Recoveries = recoveries,
-                IsAwaitingRestore = isAwaitingRestore,
+                IsWaiting = isWaiting,
                 Level = level,
             };
         }
@@ -173,7 +173,7 @@ internal static class ConfigurationCodec
             reader.Server(),
             reader.Text(),
             (Suffrage)reader.Choice(
-                (byte)Suffrage.Nonvoter, AwaitsPromotion | HasMetadata | AwaitsRestore, "suffrage", out flags))
+                (byte)Suffrage.Nonvoter, AwaitsPromotion | HasMetadata | Waits, "suffrage", out flags))
         {
             AwaitsPromotion = (flags & AwaitsPromotion) != 0,
             Journal = reader.Journal(),

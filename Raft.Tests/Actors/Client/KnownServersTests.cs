@@ -306,7 +306,7 @@ public sealed class KnownServersTests
         Server[] members = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
         var servers = new KnownServers(static () => Contacts, 0, Address.Parse("akka://other"));
         var own = Statuses.Of("n1", RaftRole.Leader, 2, members) with { Identity = new(1) };
-        var configuration = new Configuration([.. members]) { IsAwaitingRestore = wasWaiting };
+        var configuration = new Configuration([.. members]) { IsWaiting = wasWaiting };
         servers.RecordStatus(Contacts[0], own with { Configuration = configuration }, default);
         if (hasServed)
         {

@@ -80,7 +80,7 @@ public sealed class ArchiveRestoreTests
             var refusal = await Assert.ThrowsAsync<BackupException>(RestoreAsync);
             Assert.Contains(Path.GetFileName(path), refusal.Message);
             Assert.Equal(RaftOutcome.NotDone, refusal.Outcome);
-            Assert.True((await cluster.StatusAsync()).Configuration.IsAwaitingRestore);
+            Assert.True((await cluster.StatusAsync()).Configuration.IsWaiting);
             await File.WriteAllBytesAsync(path, intact);
         }
 

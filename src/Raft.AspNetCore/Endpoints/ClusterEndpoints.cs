@@ -95,7 +95,7 @@ internal static class ClusterEndpoints
         group.Name,
         group.Tolerance,
         group.HasQuorum,
-        IsAwaitingRestore = group.Leader?.Configuration.IsAwaitingRestore == true,
+        IsAwaitingRestore = group.Leader?.Configuration.IsWaiting == true,
         group.Problem,
         Leader = group.Leader?.ServerId.Value,
         group.Leader?.Term,

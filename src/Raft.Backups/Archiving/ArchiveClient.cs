@@ -136,7 +136,7 @@ public sealed class ArchiveClient
         {
             var leader = await WakeAsync(reader.Group, new WakeArchiver(), cancellationToken).ConfigureAwait(false);
             Require(
-                leader.Configuration.IsAwaitingRestore || (leader.Archive?.Timeline ?? timeline) != timeline,
+                leader.Configuration.IsWaiting || (leader.Archive?.Timeline ?? timeline) != timeline,
                 $"timeline {timeline} is the running group's own, or its leader has not found its own yet; see 'raftctl status'");
             var ends = await reader.Group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false);
             await TimelineChoice.ToRead(ends, timeline).CloseAsync(cancellationToken).ConfigureAwait(false);
@@ -254,7 +254,7 @@ public sealed class ArchiveClient
         {
             var configuration = await reader.FindConfigurationAsync(cancellationToken).ConfigureAwait(false);
             Require(!configuration.IsEmpty, $"group '{reader.Group.Name}' has not been bootstrapped, or does not respond");
-            if (configuration.IsAwaitingRestore)
+            if (configuration.IsWaiting)
             {
                 waiting.Add(reader);
             }

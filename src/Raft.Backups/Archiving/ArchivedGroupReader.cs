@@ -116,7 +116,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         }
 
         var ends = await group.ListEndsAsync(static _ => true, cancellationToken).ConfigureAwait(false);
-        if (target.Timeline is null && configuration.IsAwaitingRestore)
+        if (target.Timeline is null && configuration.IsWaiting)
         {
             TimelineChoice.RequireOneCluster(ends);
         }
@@ -129,7 +129,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
                 + $"{group.Name} --timeline {end.Timeline.Name}");
         }
 
-        if (needsLeader && !configuration.IsAwaitingRestore)
+        if (needsLeader && !configuration.IsWaiting)
         {
             RequireAcknowledged(end, status, barrier);
         }
@@ -232,7 +232,7 @@ internal sealed class ArchivedGroupReader(ArchivedGroup group, Func<ReplayEnviro
         };
     }
 
-    private static bool IsServing(Configuration configuration) => configuration is { IsEmpty: false, IsAwaitingRestore: false };
+    private static bool IsServing(Configuration configuration) => configuration is { IsEmpty: false, IsWaiting: false };
 
     /// <summary>Returns a configuration with every change that was committed before the call; empty without a leader.</summary>
     private async Task<Configuration> FindCurrentConfigurationAsync(TimeSpan timeout, CancellationToken cancellationToken)

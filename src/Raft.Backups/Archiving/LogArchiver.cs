@@ -136,7 +136,7 @@ internal sealed class LogArchiver
             : await _server.ReadAsync(after: null, maxBytes: 0, timeout).ConfigureAwait(false);
 
         // A leader whose followers have stopped first has stepped down, but its applied entries are still committed.
-        if (log is null || log.IsAwaitingRestore || !log.IsLastLeader || !_group.HasLog)
+        if (log is null || log.IsWaiting || !log.IsLastLeader || !_group.HasLog)
         {
             return;
         }
@@ -240,7 +240,7 @@ internal sealed class LogArchiver
             return await FollowAsync(log, stopping).ConfigureAwait(false);
         }
 
-        if (log.IsAwaitingRestore)
+        if (log.IsWaiting)
         {
             return await OpenUnlessSuccessorAsync(log, stopping).ConfigureAwait(false);
         }
@@ -299,7 +299,7 @@ internal sealed class LogArchiver
             return ElectionPollInterval;
         }
 
-        return log.IsAwaitingRestore ? ElectionPollInterval : PeerTimeout;
+        return log.IsWaiting ? ElectionPollInterval : PeerTimeout;
     }
 
     /// <summary>Lets a new group serve, unless it needs <c>init</c>, or the store has an earlier group of its name.</summary>

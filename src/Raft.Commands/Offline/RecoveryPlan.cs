@@ -123,7 +123,7 @@ internal sealed record RecoveryPlan
             before.StateMachineVersion)
         {
             Recoveries = before.Recoveries.Add(recovery),
-            IsAwaitingRestore = before.IsAwaitingRestore,
+            IsWaiting = before.IsWaiting,
             Level = before.Level,
         };
 

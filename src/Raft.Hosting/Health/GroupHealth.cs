@@ -103,7 +103,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         get
         {
             var spare = Members.Count(static member => member.CountsTowardQuorum) - Quorum.SizeOf(Math.Max(1, Voters));
-            if (Leader is { NotServing: not null } or { Configuration.IsAwaitingRestore: true } || spare < 0)
+            if (Leader is { NotServing: not null } or { Configuration.IsWaiting: true } || spare < 0)
             {
                 return -1;
             }
@@ -194,7 +194,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
                             + "server, and start it with an empty directory");
             }
 
-            if (Leader is { Configuration.IsAwaitingRestore: true })
+            if (Leader is { Configuration.IsWaiting: true })
             {
                 return HealthRules.ExplainWait(Leader);
             }

@@ -16,7 +16,7 @@ internal static class HealthRules
         _ when !status.Configuration.Contains(status.ServerId) => "the node is joining or leaving its group",
         _ when status.Configuration.Find(status.ServerId) is { Suffrage: Suffrage.Voter, Journal.IsNone: false } own
             && own.Journal != status.Journal => "the node has lost its journal, and is still catching up",
-        { Configuration.IsAwaitingRestore: true } => ExplainWait(status),
+        { Configuration.IsWaiting: true } => ExplainWait(status),
         { IsReleaseRefused: true } => status.ReleaseConflict,
         { Lagging: { } reason } => $"the node is lagging: {reason}",
         _ => null,

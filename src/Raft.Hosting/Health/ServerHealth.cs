@@ -133,7 +133,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     };
 
     private bool IsExcusedUntilBootstrap(RaftStatus status) =>
-        Process.IsReadyBeforeBootstrap && (HealthRules.IsBeforeFirstLeader(status) || status.Configuration.IsAwaitingRestore);
+        Process.IsReadyBeforeBootstrap && (HealthRules.IsBeforeFirstLeader(status) || status.Configuration.IsWaiting);
 
     /// <summary>Returns the node's response to a status request, or null after the timeout.</summary>
     private async Task<object?> AskStatusAsync(TimeSpan timeout, CancellationToken cancellationToken)

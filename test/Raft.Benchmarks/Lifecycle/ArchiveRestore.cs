@@ -32,7 +32,7 @@ internal sealed class ArchiveRestore(string directory, string executable, long s
         var yardstick = await MeasureYardstickAsync(bucket);
         using var hosts = CreateHosts($"raft.backup {{ url = {HoconText.Quote(bucket.StoreUrl)}, encryption-key = none }}");
         hosts.Launch();
-        await HttpHosts.UntilAsync(() => hosts.IsAwaitingRestoreAsync(0));
+        await HttpHosts.UntilAsync(() => hosts.IsWaitingAsync(0));
         string[] restore = ["archive", "restore", "--latest", "--url", hosts.UrlOf(await hosts.FindLeaderAsync(), "")];
 
         var clock = Stopwatch.StartNew();

@@ -42,7 +42,7 @@ internal sealed class HttpHosts(HostGroup group) : IDisposable
     }
 
     /// <summary>Returns whether a host knows that its leader has found the archive of a lost cluster.</summary>
-    public async Task<bool> IsAwaitingRestoreAsync(int host) => await TrySendAsync(host, "status", null)
+    public async Task<bool> IsWaitingAsync(int host) => await TrySendAsync(host, "status", null)
         && (await GetAsync(host, "status")).GetRawText().Contains("log archive of its predecessor", StringComparison.Ordinal);
 
     public int Next(int host) => (host + 1) % Group.Count;

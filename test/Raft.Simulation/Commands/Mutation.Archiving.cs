@@ -57,9 +57,9 @@ internal sealed partial record Mutation
         ForProduct("archive: a replay starts without the sessions", "StateMachine/Replaying/ScratchReplica.cs",
             "_sessions.Complete();", "") with { Needs = "archive" },
         ForProduct("archive: a group that waits accepts commands", "Node/Leader/Proposals/ProposalValidator.cs",
-            "state.Configuration.IsAwaitingRestore && !MayBeRestore(apply, data)", "false") with { Needs = "archive,typed" },
+            "state.Configuration.IsWaiting && !MayBeRestore(apply, data)", "false") with { Needs = "archive,typed" },
         ForProduct("archive: a change of the configuration ends the wait", "Api/Model/Configuration.cs",
-            "IsAwaitingRestore = IsAwaitingRestore, Level", "IsAwaitingRestore = false, Level")
+            "IsWaiting = IsWaiting, Level", "IsWaiting = false, Level")
             with { Needs = "archive,archived loss" },
     ];
 

@@ -8,7 +8,7 @@ namespace Raft.Simulation.Product;
 internal sealed class CheckedReplacedState(Service service, Rewind rewind) : IReplacedStates
 {
     private readonly bool _hadData =
-        service.Group.Leader is { IsIntact: true, Node.Configuration.IsAwaitingRestore: false } leader
+        service.Group.Leader is { IsIntact: true, Node.Configuration.IsWaiting: false } leader
         && service.Keys.Exists(key => service.Peek(leader, key).Length > 0);
 
     private bool _isSaved;

@@ -121,7 +121,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     {
         var before = service.Group.Leader?.Node;
         await erase();
-        if (before is { Configuration.IsAwaitingRestore: false } leader && History.Of(leader) is var history
+        if (before is { Configuration.IsWaiting: false } leader && History.Of(leader) is var history
             && history == CurrentHistory && leader.Term == service.Group.Leader?.Node?.Term
             && !(await ListEndsAsync()).Exists(end => history.Has(end.Timeline) && end.Last.Index >= leader.LastApplied))
         {
@@ -229,7 +229,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
     private void RecordApplied(in NodeObservation leader)
     {
-        if (!leader.Configuration.IsAwaitingRestore && leader.Log.TermAt(leader.LastApplied) == leader.Term)
+        if (!leader.Configuration.IsWaiting && leader.Log.TermAt(leader.LastApplied) == leader.Term)
         {
             _applied.Add((Cluster.Now, History.Of(leader), leader.LastApplied));
         }
@@ -271,13 +271,13 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
                 continue;
             }
 
-            if (_mustWait && !leader.Configuration.IsAwaitingRestore)
+            if (_mustWait && !leader.Configuration.IsWaiting)
             {
                 Cluster.Report($"a new group serves although its predecessor has an archive; {service.Name}");
             }
 
             var entries = Enumerable.Range(1, (int)(leader.Log.LastIndex - leader.Log.BaseIndex));
-            if (leader.Configuration.IsAwaitingRestore && entries.Any(
+            if (leader.Configuration.IsWaiting && entries.Any(
                 offset => leader.Log.SlotAt(leader.Log.BaseIndex + offset).Kind is EntryKind.Command or EntryKind.Transaction))
             {
                 Cluster.Report($"a group that waits for its restore has accepted a command; {service.Name}");
@@ -352,7 +352,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             }
         }
 
-        bool IsWaiting() => service.Group.Leader?.Node?.Configuration.IsAwaitingRestore == true;
+        bool IsWaiting() => service.Group.Leader?.Node?.Configuration.IsWaiting == true;
     }
 
     /// <summary>Closes each timeline that the leader's health check names, as an operator would.</summary>

@@ -103,7 +103,7 @@ internal static class RecoveryActions
             var cluster = run.Cluster;
             var frontEnd = service.StartFrontEnd();
             service.VerifiedGroup = default;
-            var isBound = service.Group.Leader?.Node?.Configuration.IsAwaitingRestore == false
+            var isBound = service.Group.Leader?.Node?.Configuration.IsWaiting == false
                 && await ReachesLeaderAsync() && await ReachesLeaderAsync() && !service.VerifiedGroup.IsNone;
             await CloseAsync(service);
             var rewind = BeginRewind(service, static _ => []);
@@ -125,7 +125,7 @@ internal static class RecoveryActions
 
     private static async Task InitializeAsync(Service service)
     {
-        if (service.NeedsInit && service.Group.Leader?.Node is { Configuration.IsAwaitingRestore: false })
+        if (service.NeedsInit && service.Group.Leader?.Node is { Configuration.IsWaiting: false })
         {
             service.Cluster.Report($"servers that have lost their disks serve without init; {service.Name}");
         }

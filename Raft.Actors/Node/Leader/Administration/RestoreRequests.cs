@@ -122,7 +122,7 @@ internal sealed class RestoreRequests(
             {
                 output.Tell(client, response);
             }
-            else if (request.IsForWaitingGroup && !state.Configuration.IsAwaitingRestore)
+            else if (request.IsForWaitingGroup && !state.Configuration.IsWaiting)
             {
                 // Only the leader can check this: no command that it admits later can overtake the step that it proposes now.
                 output.Tell(client, new RestoreRefused(CompleteRestore.NoLongerWaits, RaftOutcome.NotDone));

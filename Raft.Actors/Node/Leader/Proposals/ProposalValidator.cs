@@ -84,7 +84,7 @@ internal sealed class ProposalValidator(
             return new InvalidRequest("this command requires the role operate; see raft.tls.roles on the servers");
         }
 
-        if (state.Configuration.IsAwaitingRestore && !MayBeRestore(apply, data))
+        if (state.Configuration.IsWaiting && !MayBeRestore(apply, data))
         {
             return new Unavailable(OpenGroup.Reason);
         }

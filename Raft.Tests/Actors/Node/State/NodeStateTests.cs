@@ -105,7 +105,7 @@ public sealed class NodeStateTests
         empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server2), null) { MustWait = second });
         empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server3), null) { MustWait = third });
         Assert.Equal(3, empty.State.Configuration.Servers.Length);
-        Assert.Equal(first || second || third, empty.State.Configuration.IsAwaitingRestore);
+        Assert.Equal(first || second || third, empty.State.Configuration.IsWaiting);
     }
 
     [Fact]

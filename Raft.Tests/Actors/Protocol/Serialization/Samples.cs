@@ -239,7 +239,7 @@ internal static class Samples
         ("OpenExport", new OpenExport(7, new GroupIdentity(9), new LeaderVerified(3, 131), IncludesSessions: true)),
         ("OpenGroup", new OpenGroup(Group)),
         ("WakeArchiver", new WakeArchiver(131, IsRepair: true)),
-        ("ConfigurationInfo/waiting", new ConfigurationInfo(1, new(Servers.Servers) { IsAwaitingRestore = true }, true)),
+        ("ConfigurationInfo/waiting", new ConfigurationInfo(1, new(Servers.Servers) { IsWaiting = true }, true)),
         ("RaftStatus/archive", new RaftStatus(
             "bank", new ServerId("n2"), RaftRole.Follower, 300, default, default, null, 0, 0, 0, 0, 0, 0, Servers, 0, null, [])
         {

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.State;
+namespace Raft.Actors.Node.Phases;
 
 /// <summary>
 /// Decides whether a server's group, if it is new, waits for an operator's <c>init</c>. It need not if it is added to a cluster
@@ -58,7 +58,7 @@ internal sealed class InitRule(bool isAutomatic, Func<IEnumerable<InitRule>> nei
             _found = configuration switch
             {
                 { IsEmpty: true } => Found.Nothing,
-                { IsAwaitingRestore: true } => Found.WaitingGroup,
+                { IsWaiting: true } => Found.WaitingGroup,
                 _ => Found.ServingGroup,
             };
         }
