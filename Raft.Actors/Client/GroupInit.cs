@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Phases;
 
 namespace Raft.Actors.Client;
 
@@ -16,9 +17,14 @@ internal static class GroupInit
         var waiting = new List<(RaftClient Client, GroupIdentity Identity)>();
         foreach (var client in groups)
         {
-            // Without an identity the request opens nothing, but it waits for the leader of a group that has just started.
-            var leaders = await client.RequestAsync<ConfigurationInfo>(new OpenGroup(default), null, cancellationToken)
+            // This waits for the leader of a group that has just started.
+            var leaders = await client.RequestAsync<ConfigurationInfo>(new ChangePhase(default), null, cancellationToken)
                 .ConfigureAwait(false);
+            if (leaders.Phase is { } phase && PhaseRules.FindRefusal(phase.Current, GroupAction.Init) is { } reason)
+            {
+                throw new RaftRequestException(new ConfigurationRefused($"in {client.Settings.Group}, {reason}"));
+            }
+
             if (leaders.Configuration.IsWaiting)
             {
                 await CheckAsync(client, leaders.Configuration, options, cancellationToken).ConfigureAwait(false);
@@ -28,23 +34,23 @@ internal static class GroupInit
 
         foreach (var (client, identity) in waiting)
         {
-            await OpenAsync(client, identity, client.Settings.Timeout, cancellationToken).ConfigureAwait(false);
+            await OpenAsync(client, new ChangePhase(identity), client.Settings.Timeout, cancellationToken).ConfigureAwait(false);
         }
 
         return [.. waiting.Select(static group => group.Client.Settings.Group)];
     }
 
-    /// <summary>Lets a group serve, without any check.</summary>
+    /// <summary>Lets a group serve, with no checks but its leader's.</summary>
     /// <exception cref="RaftRequestException">No leader has committed that in time, or the group was replaced.</exception>
     public static async Task OpenAsync(
-        RaftClient client, GroupIdentity identity, TimeSpan timeout, CancellationToken cancellationToken)
+        RaftClient client, ChangePhase request, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = client.Time.GetTimestamp();
         while (client.Time.GetElapsedTime(startedAt) < timeout)
         {
-            var info = await client.RequestAsync<ConfigurationInfo>(new OpenGroup(identity), timeout, cancellationToken)
+            var info = await client.RequestAsync<ConfigurationInfo>(request, timeout, cancellationToken)
                 .ConfigureAwait(false);
-            if (info.Configuration.Identity != identity)
+            if (info.Configuration.Identity != request.Open)
             {
                 throw new RaftRequestException(new ConfigurationRefused("a new group has replaced it meanwhile; begin again"));
             }
@@ -71,7 +77,7 @@ internal static class GroupInit
             .ToList();
         if (archives.Find(static archive => archive.HasPredecessor == true) is { } earlier)
         {
-            return new ConfigurationRefused(earlier.Problem ?? OpenGroup.Reason);
+            return new ConfigurationRefused(earlier.Problem ?? PhaseRules.Waits);
         }
 
         foreach (var (id, status) in options.Force ? [] : members)

@@ -36,18 +36,34 @@ internal sealed class GroupRestore(
     /// <inheritdoc cref="BeginRestore.IsDryRun" />
     public bool IsDryRun { get; init; }
 
-    /// <inheritdoc cref="CompleteRestore.IsForWaitingGroup" />
-    public bool IsForWaitingGroup { get; init; }
+    /// <summary>The leader's view of the group at <see cref="CheckAsync"/>.</summary>
+    public ConfigurationInfo Target { get; private set; } = null!;
 
     /// <summary>Whether the group may have had data at <see cref="CheckAsync"/>.</summary>
     public bool ReplacesData { get; private set; }
 
+    /// <summary>Whether this restore has asked for a pause of the writes, and has not ended yet.</summary>
+    public bool IsPausing { get; private set; }
+
     /// <summary>Requires that the replicas have this state machine, unless its name is null, and room for the state.</summary>
     public async Task CheckAsync(string? stateMachine)
     {
-        (var limit, ReplacesData) = await checks.RequireRoomAsync(client, new CheckRestore(_content.Bytes, stateMachine))
+        Target = await AskLeaderAsync().ConfigureAwait(false);
+        var (limit, hasData) = await checks.RequireRoomAsync(client, new CheckRestore(_content.Bytes, stateMachine))
             .ConfigureAwait(false);
+        ReplacesData = !Target.Configuration.IsWaiting && (hasData || Target.Phase is { IsUnused: false });
         _chunkBytes = Math.Min(limit, MaxChunkBytes);
+    }
+
+    /// <summary>Returns the leader's view of the group, and extends the pause of its writes if there is one.</summary>
+    public Task<ConfigurationInfo> AskLeaderAsync(TimeSpan? limit = null) => client.RequestAsync<ConfigurationInfo>(
+        new ChangePhase(default) { PauseFor = IsPausing ? _upload?.RestoreId ?? 0 : 0 }, limit ?? timeout, cancellationToken);
+
+    /// <summary>Lets the leader refuse writes for <see cref="ChangePhase.PauseTimeout"/>, and returns its view.</summary>
+    public Task<ConfigurationInfo> PauseAsync()
+    {
+        IsPausing = true;
+        return AskLeaderAsync();
     }
 
     /// <summary>Uploads the state machine's next block.</summary>
@@ -76,14 +92,20 @@ internal sealed class GroupRestore(
     public Task RenewAsync() =>
         _upload is { } upload ? SendAsync(new RestoreBlock(upload.RestoreId, _content.Bytes, new byte[1])) : Task.CompletedTask;
 
-    /// <summary>Replaces the group's state.</summary>
+    /// <summary>Replaces the group's state. A group that waited at the check must still wait.</summary>
     /// <param name="isForeign"><inheritdoc cref="Epoch.IsForeign" path="/summary"/></param>
-    public async Task<SnapshotRestored> CompleteAsync(bool isForeign = false)
+    /// <param name="saved"><inheritdoc cref="CompleteRestore.Saved" path="/summary"/></param>
+    public async Task<SnapshotRestored> CompleteAsync(bool isForeign = false, SavedIndex? saved = null)
     {
-        var complete = new CompleteRestore(_upload!.RestoreId) { IsForeign = isForeign, IsForWaitingGroup = IsForWaitingGroup };
+        var complete = new CompleteRestore(_upload!.RestoreId)
+        {
+            IsForeign = isForeign,
+            IsForWaitingGroup = Target.Configuration.IsWaiting,
+            Saved = saved,
+        };
         var restored = await client.RequestAsync<SnapshotRestored>(complete, SlowStepFactor * timeout, cancellationToken)
             .ConfigureAwait(false);
-        _upload = null;
+        (IsPausing, _upload) = (false, null);
         return restored;
     }
 

@@ -182,7 +182,7 @@ public sealed partial class RaftClient
 
     /// <summary>
     /// Replaces the group's in-memory state with a snapshot, once every reachable replica has shown that it can read and hold
-    /// it. The upload survives leader changes. To restore a backup, use <c>BackupClient</c> instead.
+    /// it. The upload survives leader changes. The replaced state is not saved; to restore a backup, use <c>BackupClient</c>.
     /// </summary>
     /// <param name="blocks">
     /// The blocks of a snapshot of the group's state machine. They are enumerated twice, and must be the same both times.

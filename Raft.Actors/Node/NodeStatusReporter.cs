@@ -70,6 +70,7 @@ internal sealed class NodeStatusReporter(
             Integrity = health.Integrity.Status,
             Archive = state.Metrics.DescribeArchive?.Invoke(),
             HasBackupKey = state.Metrics.HasBackupKey,
+            IsPausedForRestore = leader?.Phase.Current == GroupPhase.Paused,
             NewGroup = state.Configuration.IsWaiting ? state.Init.Status : null,
             Upgrade = new(level, state.SupportedLevel, CanRollBack: storedLevel <= GroupLevel.OfPreviousRelease)
             {

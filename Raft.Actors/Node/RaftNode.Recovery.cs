@@ -20,11 +20,24 @@ internal sealed partial class RaftNode
         }
     }
 
+    /// <summary>Lets the process's other groups know of this one, which then waits if its directory goes missing.</summary>
+    private void RememberGroup()
+    {
+        if (!_state.Configuration.IsEmpty && _state.Init.TryRemember() is { } failure)
+        {
+            _output.Logger.Warning(
+                "{Server} failed to record its group in the directories of the other groups, and tries again at its next start: "
+                + "{Reason}",
+                _state.Name, failure);
+        }
+    }
+
     private void OnRecovered()
     {
         _recovery.Validate();
         _state.Journal.Recovered(_state.Log.LastIndex);
         _state.Init.OnRecovered(_state.Configuration);
+        RememberGroup();
         _machine.OnRecovered();
         _snapshots.Start();
         _storageRepair.Start();

@@ -1,3 +1,4 @@
+using Raft.Actors.Node.Phases;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node;
@@ -5,6 +6,8 @@ namespace Raft.Actors.Node;
 /// <summary>Client request handling. Every request gets exactly one response.</summary>
 internal sealed partial class RaftNode
 {
+    private GroupPhase Phase => PhaseRules.PhaseOf(_state.Configuration, _machine.Applied.Restore);
+
     /// <summary>
     /// Handles the requests that any server can serve. Requests that need the leader are forwarded or rejected.
     /// </summary>
@@ -19,8 +22,8 @@ internal sealed partial class RaftNode
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
-            case Read or ReadChanges or OpenExport when _state.Configuration.IsWaiting:
-                _output.Reply(new Unavailable(OpenGroup.Reason));
+            case Read or ReadChanges or OpenExport when PhaseRules.FindRefusal(Phase, GroupAction.Read) is { } waits:
+                _output.Reply(new Unavailable(waits));
                 break;
             case OpenExport open when open.Group != _state.Identity.Group:
                 _output.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));

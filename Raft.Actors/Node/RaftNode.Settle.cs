@@ -150,6 +150,7 @@ internal sealed partial class RaftNode
             return false;
         }
 
+        RememberGroup();
         _machine.DispatchCommitted(replies);
         _snapshots.OnCommitted(previousCommitIndex);
         foreach (var (index, configuration) in _state.Configurations.Commit(_state.CommitIndex))

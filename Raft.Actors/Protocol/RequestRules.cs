@@ -39,7 +39,7 @@ internal readonly record struct RequestRules(
         CompleteRestore => new(ServedBy.Log, RequestEffect.Idempotent),
 
         VerifyLeader => new(ServedBy.Leader, RequestEffect.None),
-        OpenGroup => new(ServedBy.Leader, RequestEffect.Idempotent),
+        ChangePhase => new(ServedBy.Leader, RequestEffect.Idempotent),
         MembershipRequest => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
         TransferLeadership => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Untracked),
 

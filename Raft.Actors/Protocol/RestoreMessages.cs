@@ -51,14 +51,9 @@ internal sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<
 /// </remarks>
 internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
 {
-    /// <summary>The reason with which a restore that <see cref="IsForWaitingGroup"/> is refused.</summary>
-    public const string NoLongerWaits =
-        "the group no longer waits, because another restore or 'raftctl init' has opened it meanwhile, and its new writes "
-        + "would be lost. See 'raftctl status'";
-
     /// <summary>
-    /// Whether the leader has verified that its state machine can read the uploaded snapshot. Only the leader sets this flag,
-    /// in the log entry.
+    /// Whether the leader has verified that its state machine can read the uploaded snapshot, and that the group's phase allows
+    /// the step. Only the leader sets this flag, in the log entry. Without it the entry changes nothing.
     /// </summary>
     internal bool IsChecked { get; init; }
 
@@ -70,20 +65,32 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
     /// operator may have opened the group since this restore began, and the writes since then would be lost.
     /// </summary>
     internal bool IsForWaitingGroup { get; init; }
+
+    /// <summary>
+    /// The state that the sender has saved, or has found empty; null if it gives the state up. The leader refuses the request
+    /// if it has appended a write since. The log entry does not have it.
+    /// </summary>
+    internal SavedIndex? Saved { get; init; }
 }
 
 /// <summary>
-/// Lets a group that <see cref="Configuration.IsWaiting"/> serve. The response is the leader's
-/// <see cref="ConfigurationInfo"/>. Repeat the request until that is committed, and no longer waits.
+/// Asks the leader for the group's phase, and optionally changes it. The response is the leader's
+/// <see cref="ConfigurationInfo"/>, with its <see cref="ConfigurationInfo.Phase"/>.
 /// </summary>
-/// <param name="Group">The group that is meant. A retry may reach its successor, which must go on waiting.</param>
-internal sealed record OpenGroup(GroupIdentity Group) : IRaftRequest
+/// <param name="Open">
+/// The waiting group that is to serve; none to open nothing. A retry may reach its successor, which must go on waiting. Repeat
+/// the request until the configuration is committed, and no longer waits.
+/// </param>
+internal sealed record ChangePhase(GroupIdentity Open) : IRaftRequest
 {
-    /// <summary>The reason with which a group refuses requests until then.</summary>
-    public const string Reason =
-        "the group is new, and waits until you restore it or run 'raftctl init'; see 'raftctl status' "
-        + "(docs/operations/deployment.md, New cluster). If the application cannot start without its data, start it with "
-        + "Raft__Rescue=true first";
+    /// <summary>The time after which a pause ends by itself, because the restoring process may have died.</summary>
+    public static readonly TimeSpan PauseTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Whether the sender has restored the group, so that opening it is no <c>init</c>.</summary>
+    [Key(1)] public bool IsRestored { get; init; }
+
+    /// <summary>The restore for which the leader is to pause the writes, or to extend their pause; 0 for none.</summary>
+    [Key(2)] public long PauseFor { get; init; }
 }
 
 /// <summary>Discards an upload, unless it has been completed. The request is idempotent.</summary>

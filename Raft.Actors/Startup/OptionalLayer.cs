@@ -13,6 +13,8 @@ internal sealed class OptionalLayer : IReplicaLayerFactory
 
     public TimeSpan GetDrainTimeout(RaftSettings settings) => Typed.GetDrainTimeout(settings);
 
+    public bool IsMaintenance(EncodedPayload transaction) => Typed.IsMaintenance(transaction);
+
     public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state) =>
         state.Machine is ITypedSource ? Typed.Create(replica, condition, state) : null;
 }

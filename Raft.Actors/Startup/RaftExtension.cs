@@ -10,6 +10,7 @@ using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Startup;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Workers;
+using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Transport;
@@ -175,9 +176,11 @@ public sealed class RaftExtension : IExtension
         var storage = GroupSections.Read(_system.Settings.Config, settings.Group, RaftStorageSettings.Read);
         var isOwnJournal = settings.Journal.Plugin == RaftStorage.JournalPlugin(settings.Group);
         var key = isOwnJournal ? $"{Path.GetDirectoryName(directory)}|{storage.ConnectionString}" : settings.Journal.Plugin;
+        var own = Path.Combine(directory, settings.ServerId.Value);
+        var groups = Directory.Exists(own) ? new GroupList(own) : null;
         return isOwnJournal && storage.Provider != StorageProvider.Postgres
-            ? new(key, Path.Combine(directory, settings.ServerId.Value), Disks.FindEphemeralKind(directory))
-            : new(key, Directory: null, EphemeralKind: null);
+            ? new(key, own, Disks.FindEphemeralKind(directory)) { Groups = groups }
+            : new(key, Directory: null, EphemeralKind: null) { Groups = groups };
     }
 
     private (Func<ClusterView> View, Action<string> Down)? FindCluster(RaftSettings settings)

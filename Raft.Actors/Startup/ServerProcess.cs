@@ -4,6 +4,7 @@ using Raft.Actors.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Node.Elections;
 using Raft.Actors.Node.Phases;
+using Raft.Actors.Storage;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Actors.Transport.Peers;
@@ -20,7 +21,7 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
 {
     private readonly ConcurrentDictionary<string, DiscoveryReport> _reports = new();
     private readonly ConcurrentDictionary<string, Func<IEnumerable<string>>> _contacts = new();
-    private readonly ConcurrentDictionary<string, (string Storage, InitRule Rule)> _initRules = new();
+    private readonly ConcurrentDictionary<string, KnownGroups> _storages = new();
 
     public ElectionRateLimiter Elections { get; } = new();
 
@@ -72,17 +73,14 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
     private InitRule AddInitRule(RaftSettings settings, StorageLocation storage)
     {
         var isTrial = !settings.IsDeployed && IsLoopback(address().Host);
-        var rule = new InitRule(settings.AutoInit || isTrial, FindNeighbours)
+        var known = _storages.GetOrAdd(storage.Key, static _ => new KnownGroups());
+        var rule = new InitRule(settings.Group, settings.AutoInit || isTrial, known)
         {
             Directory = storage.Directory,
             EphemeralKind = storage.EphemeralKind,
         };
-        _initRules[settings.Group] = (storage.Key, rule);
+        known.Add(settings.Group, rule, storage.Groups);
         return rule;
-
-        IEnumerable<InitRule> FindNeighbours() => _initRules
-            .Where(other => other.Key != settings.Group && other.Value.Storage == storage.Key)
-            .Select(static other => other.Value.Rule);
     }
 
     private DiscoveryEnvironment CreateDiscovery(
@@ -113,4 +111,8 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
 /// <param name="Key">A string that is equal for the groups that share a root directory and a database. It may be secret.</param>
 /// <param name="Directory">The server's directory; null if its journal is elsewhere.</param>
 /// <param name="EphemeralKind">See <see cref="InitRule.EphemeralKind"/>.</param>
-internal sealed record StorageLocation(string Key, string? Directory, string? EphemeralKind);
+internal sealed record StorageLocation(string Key, string? Directory, string? EphemeralKind)
+{
+    /// <summary>The list of the groups that the server has run; null if it has no directory.</summary>
+    public IGroupList? Groups { get; init; }
+}

@@ -42,6 +42,42 @@ public sealed class RestoreRefusalTests
         Assert.True(foreign.Groups[0].IsForeign);
     }
 
+    [Fact]
+    public async Task Typed_group_that_has_had_no_command_takes_the_backup_of_another_cluster()
+    {
+        await using var source = Start(static raft => raft.AddGroup<Sum>("last"));
+        await using var target = Start(static raft => raft.AddGroup<Sum>("last"));
+        await source.GetClient("last").ApplyAsync(new Add(5));
+        await Poll.UntilAsync(async () => await LastWriteAsync() > 2);
+
+        var restored = await target.Backups.RestoreAsync(new MemoryStream(await BackUpAsync(source)));
+
+        Assert.All(restored.Groups, static group => Assert.Null(group.Replaced));
+        Assert.Equal(6, await target.GetClient("last").ApplyAsync(new Add(1)));
+
+        // The first two entries are the configuration and the leader's no-op.
+        async Task<long> LastWriteAsync() =>
+            (await target.GetClient("last").RequestAsync<ConfigurationInfo>(new ChangePhase(default))).Phase!.LastWrite.Index;
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Empty_group_that_is_written_to_during_the_upload_needs_the_operators_consent(bool saves)
+    {
+        await using var source = Start(static raft => raft.AddGroup<Sum>("last"));
+        await using var target = Start(static raft => raft.AddGroup<Sum>("last"));
+        using var plain = new MemoryStream();
+        var manifest = await source.Backups.WriteAsync(new BackupWriter(plain), new(), default);
+        using var backup = new InterruptedStream(plain.ToArray(), () => target.GetClient("last").ApplyAsync(new Add(5)));
+
+        var refusal = await Assert.ThrowsAsync<BackupException>(
+            () => target.Backups.RestoreAsync(manifest, backup, new() { SavesReplacedState = saves }, default));
+
+        Assert.Matches("group 'last': the group has data.* --replace .* Nothing was changed", refusal.Message);
+        Assert.Equal(6, await target.GetClient("last").ApplyAsync(new Add(1)));
+    }
+
     private static async Task AssertRefusedAsync(RaftRuntime source, RaftRuntime target, string reason)
     {
         var backup = await BackUpAsync(source);
@@ -72,6 +108,25 @@ public sealed class RestoreRefusalTests
         .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }")
         .ConfigureClients(static client => client with { Timeout = Store.WaitTimeout })
         .AddGroup("first", static () => new Notebook(), Notebook.Types)));
+
+    public sealed record Add(int Amount) : IRaftCommand<long>;
+
+    public sealed class Sum : TypedStateMachine<long>
+    {
+        public Sum() => Command<Add, long>(add => State += add.Amount);
+    }
+
+    /// <summary>Runs an action before its first read, which a restore makes once it has checked all groups.</summary>
+    private sealed class InterruptedStream(byte[] bytes, Func<Task> action) : MemoryStream(bytes)
+    {
+        private Task? _action;
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            await (_action ??= action());
+            return Read(buffer.Span);
+        }
+    }
 
     private class Counter(int bytes = 8) : IStateMachine
     {

@@ -204,6 +204,37 @@ public sealed class InitTests : IDisposable
     public void Init_waits_for_a_voter_that_has_not_reported_its_directory() =>
         Assert.IsType<Unavailable>(GroupInit.FindObstacle([(new ServerId("n1"), null)], new()));
 
+    [Theory]
+    [InlineData("first")]
+    [InlineData("added")]
+    public async Task Group_whose_folder_is_missing_waits_although_another_group_has_data(string lost)
+    {
+        await RunAsync(["first"], static runtime => runtime.InitializeAsync(Forced));
+        await RunAsync(["first", "added"], WriteToAddedAsync);
+        Directory.Delete(_directory[lost], recursive: true);
+
+        await using var app = await StartAsync("Production", ["first", "added"]);
+
+        Assert.True(await WaitsAsync(RuntimeOf(app), lost));
+        var reason = (string?)(await app.GetAsync("/raft/health/ready")).Item2["reason"];
+        Assert.Contains("n1 has run it before, so its data is missing", reason, StringComparison.Ordinal);
+        Assert.Equal([lost], await RuntimeOf(app).InitializeAsync(Forced));
+    }
+
+    [Fact]
+    public async Task Dropped_group_holds_up_no_other_and_is_remembered_by_groups_that_are_added_later()
+    {
+        await RunAsync(["first", "dropped"], static runtime => runtime.InitializeAsync(Forced));
+        Directory.Delete(_directory["dropped"], recursive: true);
+        await RunAsync(["first", "added"], WriteToAddedAsync);
+        Directory.Delete(_directory["first"], recursive: true);
+
+        await using var app = await StartAsync("Production", ["added", "dropped"]);
+
+        Assert.False(await WaitsAsync(RuntimeOf(app), "added"));
+        Assert.True(await WaitsAsync(RuntimeOf(app), "dropped"));
+    }
+
     [RootFact]
     public void Directory_in_memory_is_recognized() => Assert.Equal("memory", Disks.FindEphemeralKind("/dev/shm"));
 
@@ -211,8 +242,18 @@ public sealed class InitTests : IDisposable
 
     // Without an identity, the request only waits for a leader.
     private static async Task<bool> WaitsAsync(RaftRuntime runtime, string group) =>
-        (await runtime.GetClient(group).RequestAsync<ConfigurationInfo>(new OpenGroup(default), TimeSpan.FromMinutes(1)))
+        (await runtime.GetClient(group).RequestAsync<ConfigurationInfo>(new ChangePhase(default), TimeSpan.FromMinutes(1)))
             .Configuration.IsWaiting;
+
+    private static Task WriteToAddedAsync(RaftRuntime runtime) =>
+        runtime.GetDictionary<string, string>("added").SetAsync("key", "value");
+
+    private async Task RunAsync(string[] groups, Func<RaftRuntime, Task> use)
+    {
+        await using var app = await StartAsync("Production", groups);
+        await use(RuntimeOf(app));
+        await app.StopAsync();
+    }
 
     private async Task<WebApplication> StartAsync(string environment, string[] groups, params string[] settings)
     {

@@ -1,4 +1,3 @@
-using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Storage.Snapshots;
 using Raft.Backups.Stores;
@@ -102,8 +101,8 @@ public sealed class BackupClient
     /// <summary>
     /// Verifies a backup, then replaces the state of the groups of the same names with it. No group changes until the servers
     /// have shown that they can read and hold the states of all, and the current states are saved in this process's data
-    /// directory (<see cref="BackupGroup.Replaced"/>).
-    /// Keep clients away until the call returns, and repeat it after an interruption.
+    /// directory (<see cref="BackupGroup.Replaced"/>). From then until its replacement, a group refuses writes as not done.
+    /// Repeat the call after an interruption.
     /// </summary>
     /// <param name="backup">A seekable stream, positioned at the start of the backup. It is read more than once.</param>
     /// <param name="options">The options; null for the defaults.</param>
@@ -196,38 +195,34 @@ public sealed class BackupClient
         await using var disposal = run.ConfigureAwait(false);
         var plans = await PlanAsync(manifest, run).ConfigureAwait(false);
         var backup = run.Read(stream);
-        await ForEachAsync(RaftOutcome.NotDone, plan => run.PrepareAsync(plan.Upload, plan.Group.Part, backup))
-            .ConfigureAwait(false);
-        await RunStepAsync(plans[^1].Group, RaftOutcome.NotDone, () => backup.ReadToManifestAsync(cancellationToken))
-            .ConfigureAwait(false);
-        if (options is { IsDryRun: false, SavesReplacedState: true })
+        await ForEachAsync("preparing", plan => run.PrepareAsync(plan.Upload, plan.Group.Part, backup)).ConfigureAwait(false);
+        await RunStepAsync(plans[^1].Group, () => backup.ReadToManifestAsync(cancellationToken), plans).ConfigureAwait(false);
+        if (options.IsDryRun)
         {
-            var restoredBytes = plans.Sum(static plan => plan.Group.Part.Bytes);
-            await ForEachAsync(RaftOutcome.NotDone, plan => run.RenewDuringAsync(SaveReplacedAsync(plan, run, restoredBytes)))
-                .ConfigureAwait(false);
+            await ForEachAsync("preparing", static plan => plan.Upload.RenewAsync()).ConfigureAwait(false);
         }
-
-        await ForEachAsync(RaftOutcome.NotDone, static plan => plan.Upload.RenewAsync()).ConfigureAwait(false);
-        if (!options.IsDryRun)
+        else
         {
-            await ForEachAsync(RaftOutcome.Unknown, plan => run.CompleteAsync(plan.Upload, plan.Group.IsForeign))
+            await ForEachAsync("preparing", static plan => plan.SecureAsync()).ConfigureAwait(false);
+
+            // A group may have changed while the later ones were saved, and that is best found before any is replaced.
+            await ForEachAsync("preparing", plan => plan == plans[^1] ? Task.CompletedTask : plan.SecureAsync())
                 .ConfigureAwait(false);
+            await ForEachAsync("restoring", static plan => plan.CompleteAsync()).ConfigureAwait(false);
 
             // A group that has waited for its restore serves only after all groups are replaced.
-            await ForEachAsync(RaftOutcome.Unknown, plan => plan.Configuration.IsWaiting
-                ? GroupInit.OpenAsync(plan.Target.Client, plan.Configuration.Identity, options.RetryTimeout, cancellationToken)
-                : Task.CompletedTask).ConfigureAwait(false);
-            plans.FindAll(static plan => plan.Replaced is not null).ForEach(static plan => plan.Target.Replaced!.DeleteExpired());
+            await ForEachAsync("restoring", static plan => plan.OpenAsync()).ConfigureAwait(false);
+            plans.ForEach(static plan => plan.DeleteExpired());
         }
 
         return manifest with { Groups = [.. plans.Select(static plan => plan.Group with { Replaced = plan.Replaced })] };
 
-        async Task ForEachAsync(RaftOutcome outcome, Func<RestorePlan, Task> step)
+        async Task ForEachAsync(string activity, Func<GroupReplacement, Task> step)
         {
             foreach (var plan in plans)
             {
-                run.Activity = outcome == RaftOutcome.NotDone ? $"preparing {plan.Group.Name}" : $"restoring {plan.Group.Name}";
-                await RunStepAsync(plan.Group, outcome, () => step(plan), plans).ConfigureAwait(false);
+                run.Activity = $"{activity} {plan.Group.Name}";
+                await RunStepAsync(plan.Group, () => step(plan), plans).ConfigureAwait(false);
             }
         }
     }
@@ -323,8 +318,7 @@ public sealed class BackupClient
         return [selected[0] with { Name = target }];
     }
 
-    private static async Task RunStepAsync(
-        BackupGroup group, RaftOutcome outcome, Func<Task> step, List<RestorePlan>? plans = null)
+    private static async Task RunStepAsync(BackupGroup group, Func<Task> step, List<GroupReplacement> plans)
     {
         try
         {
@@ -332,6 +326,7 @@ public sealed class BackupClient
         }
         catch (Exception failure) when (failure is BackupException or RaftRequestException or InvalidDataException)
         {
+            var outcome = plans.Exists(static plan => plan.MayBeReplaced) ? RaftOutcome.Unknown : RaftOutcome.NotDone;
             var cause = (failure as RaftRequestException)?.Failure;
             var reason = cause switch
             {
@@ -350,7 +345,7 @@ public sealed class BackupClient
             };
 
             // A repeated restore saves states that this one has already replaced.
-            var saved = plans?.Select(static plan => plan.Replaced?.Path).OfType<string>().ToList();
+            var saved = plans.Select(static plan => plan.Replaced?.Path).OfType<string>().ToList();
             if (outcome != RaftOutcome.NotDone && saved is [_, ..])
             {
                 consequence += $". The states from before are in {string.Join(" and ", saved)}";
@@ -361,20 +356,19 @@ public sealed class BackupClient
         }
     }
 
-    private async Task SaveReplacedAsync(RestorePlan plan, RestoreRun run, long restoredBytes)
+    private async Task<(ReplacedState State, long Index)> SaveReplacedAsync(
+        GroupBackup target, IReplacedStates states, RestoreRun run, long restoredBytes)
     {
-        if (!plan.ReplacesData || plan.Target.Replaced is not { } states)
-        {
-            return;
-        }
-
-        var options = new BackupOptions { Groups = [plan.Target.Name], RetryTimeout = run.Options.RetryTimeout };
-        run.Report($"saving the current state of {plan.Target.Name}");
+        var options = new BackupOptions { Groups = [target.Name], RetryTimeout = run.Options.RetryTimeout };
+        run.Report($"saving the current state of {target.Name}");
         try
         {
             await RequireClustersProtectionAsync(options, run.CancellationToken).ConfigureAwait(false);
-            plan.Replaced = await states.SaveAsync(backup => WriteAsync(backup, options, run.CancellationToken), restoredBytes)
-                .ConfigureAwait(false);
+            BackupManifest manifest = null!;
+            var state = await states.SaveAsync(
+                async backup => manifest = await WriteAsync(backup, options, run.CancellationToken).ConfigureAwait(false),
+                restoredBytes).ConfigureAwait(false);
+            return (state, manifest.Groups[0].Part.Index);
         }
         catch (Exception failure) when (failure is BackupException or IOException or UnauthorizedAccessException)
         {
@@ -386,49 +380,38 @@ public sealed class BackupClient
         }
     }
 
-    private async Task<List<RestorePlan>> PlanAsync(BackupManifest manifest, RestoreRun run)
+    private async Task<List<GroupReplacement>> PlanAsync(BackupManifest manifest, RestoreRun run)
     {
-        var plans = new List<RestorePlan>();
-        foreach (var group in SelectSources(manifest, run.Options))
+        var plans = new List<GroupReplacement>();
+        var sources = SelectSources(manifest, run.Options);
+        var restoredBytes = sources.Sum(static group => group.Part.Bytes);
+        foreach (var group in sources)
         {
-            await RunStepAsync(group, RaftOutcome.NotDone, async () =>
-            {
-                var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
-                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static known => known.Name))}. Add it, "
-                    + "or name the groups to restore");
-                await target.RequireOwnLeaderAsync(run.CancellationToken).ConfigureAwait(false);
-                var upload = await run.PlanUploadAsync(group, target.Client).ConfigureAwait(false);
-                var configuration = await target.GetConfigurationAsync(run.CancellationToken).ConfigureAwait(false);
-                if (group.IsForWaitingGroup && !configuration.IsWaiting)
-                {
-                    throw new BackupException(CompleteRestore.NoLongerWaits);
-                }
-
-                var isForeign = configuration.Identity.ToString() != group.Identity;
-                var restored = group with { IsForeign = isForeign, IsPausedAsCopy = isForeign && target.IsTyped() };
-                plans.Add(new RestorePlan(restored, target, configuration, upload));
-            }).ConfigureAwait(false);
+            await RunStepAsync(group, () => AddPlanAsync(group), plans).ConfigureAwait(false);
         }
 
-        var isNamed = plans.Exists(plan => plan.Configuration.Identity.ToString() == run.Options.TargetIdentity);
-        if (!isNamed && !run.Options.IsDryRun && plans.Find(static plan => plan.ReplacesOtherData) is { } foreign)
+        var isNamed = plans.Exists(plan => plan.Identity.ToString() == run.Options.TargetIdentity);
+        foreach (var plan in plans)
         {
-            throw new BackupException(
-                $"group '{foreign.Group.Name}' has data, and the backup is from another cluster or group. Check that the URL "
-                + $"names the cluster that you mean. To replace that data, add --replace {foreign.Configuration.Identity} "
-                + $"({nameof(RestoreOptions.TargetIdentity)} in code). Nothing was changed");
+            plan.IsNamed = isNamed;
+            await RunStepAsync(plan.Group, plan.CheckAsync, plans).ConfigureAwait(false);
         }
 
         return plans;
-    }
 
-    /// <summary>One group of a backup, the group that it replaces, that group's configuration, and the upload to it.</summary>
-    private sealed record RestorePlan(BackupGroup Group, GroupBackup Target, Configuration Configuration, GroupRestore Upload)
-    {
-        public bool ReplacesData => Upload.ReplacesData && !Configuration.IsWaiting;
-
-        public bool ReplacesOtherData => Group.IsForeign && ReplacesData;
-
-        public ReplacedState? Replaced { get; set; }
+        async Task AddPlanAsync(BackupGroup group)
+        {
+            var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
+                $"the cluster has only the groups {string.Join(", ", _groups.Select(static known => known.Name))}. Add it, "
+                + "or name the groups to restore");
+            await target.RequireOwnLeaderAsync(run.CancellationToken).ConfigureAwait(false);
+            var upload = await run.PlanUploadAsync(group, target.Client).ConfigureAwait(false);
+            var isForeign = upload.Target.Configuration.Identity.ToString() != group.Identity;
+            var restored = group with { IsForeign = isForeign, IsPausedAsCopy = isForeign && target.IsTyped() };
+            plans.Add(new GroupReplacement(restored, target, upload, run)
+            {
+                SaveAsync = states => SaveReplacedAsync(target, states, run, restoredBytes),
+            });
+        }
     }
 }

@@ -23,8 +23,8 @@ internal interface IReplacedStates
 /// Keeps replaced states as backups in this process's data directory. A server uses its quarantine, which an erasure empties.
 /// </summary>
 /// <remarks>
-/// The client saves them before it completes the restore. If each replica saved its state at the final entry instead, the copy
-/// would be exact, but a failure to save it could stop nothing.
+/// The client saves them before it completes the restore. If each replica saved its state at the final entry instead, no writes
+/// would have to pause, but a failure to save it could stop nothing.
 /// </remarks>
 internal sealed class ReplacedStates(ActorSystem system, string group, ObjectCodec codec, TimeProvider time) : IReplacedStates
 {

@@ -11,6 +11,9 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromMilliseconds(StateReplacement.IdleTimeoutMilliseconds / 3);
 
+    // A pause outlasts several renewals that are lost or late.
+    private static readonly TimeSpan PauseRenewalInterval = ChangePhase.PauseTimeout / 5;
+
     // A newly bootstrapped group raises its version almost immediately.
     private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(5);
 
@@ -55,7 +58,6 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         {
             LogTime = part.LogTime,
             IsDryRun = options.IsDryRun,
-            IsForWaitingGroup = source.IsForWaitingGroup,
         };
         _uploads.Add(upload);
         await upload.CheckAsync(source.StateMachine).ConfigureAwait(false);
@@ -74,19 +76,40 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         await RenewDuringAsync(upload.PrepareAsync()).ConfigureAwait(false);
     }
 
-    /// <summary>Replaces a group's state. That can take minutes, in which an erasure must not take the others for idle.</summary>
-    public Task CompleteAsync(GroupRestore upload, bool isForeign) => RenewDuringAsync(upload.CompleteAsync(isForeign), upload);
-
-    /// <summary>Keeps the uploads from expiring while a long step runs.</summary>
-    public async Task RenewDuringAsync(Task step, GroupRestore? except = null)
+    /// <summary>
+    /// Keeps the uploads and the pauses of writes from expiring while a long step runs. Replacing a state can take minutes, in
+    /// which an erasure must not take the other uploads for idle.
+    /// </summary>
+    /// <param name="step">The step.</param>
+    /// <param name="completing">The upload that the step completes, and which therefore may be gone; otherwise null.</param>
+    public async Task RenewDuringAsync(Task step, GroupRestore? completing = null)
     {
-        while (await Task.WhenAny(step, Task.Delay(RenewalInterval, time, token)).ConfigureAwait(false) != step)
+        while (await Task.WhenAny(step, Task.Delay(PauseRenewalInterval, time, token)).ConfigureAwait(false) != step)
         {
             token.ThrowIfCancellationRequested();
-            await RenewAllAsync(except).ConfigureAwait(false);
+            await Task.WhenAll(_uploads.Where(static upload => upload.IsPausing).Select(TryExtendPauseAsync))
+                .ConfigureAwait(false);
+            if (time.GetElapsedTime(_renewedAt) >= RenewalInterval)
+            {
+                await RenewAllAsync(completing).ConfigureAwait(false);
+            }
         }
 
         await step.ConfigureAwait(false);
+    }
+
+    private static async Task<bool> TryExtendPauseAsync(GroupRestore upload)
+    {
+        try
+        {
+            await upload.AskLeaderAsync(PauseRenewalInterval).ConfigureAwait(false);
+            return true;
+        }
+        catch (RaftRequestException)
+        {
+            // If the pause ends and a write follows, the leader refuses the last step, and the state is saved again.
+            return false;
+        }
     }
 
     private Task<T> RequestAsync<T>(RaftClient client, IRaftRequest request) =>

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Phases;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Snapshots;
@@ -61,9 +62,9 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), null, cancellationToken).ConfigureAwait(false);
         var members = await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
             .ConfigureAwait(false);
-        if (members.Configuration.IsAwaitingRestore)
+        if (members.Configuration.IsWaiting)
         {
-            throw new RaftRequestException(new InvalidRequest($"there is nothing to back up, because {OpenGroup.Reason}"));
+            throw new RaftRequestException(new InvalidRequest($"there is nothing to back up, because {PhaseRules.Waits}"));
         }
 
         var survivors = verified is null

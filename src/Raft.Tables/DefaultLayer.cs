@@ -7,6 +7,8 @@ internal sealed class DefaultLayer : IReplicaLayerFactory
 {
     public TimeSpan GetDrainTimeout(RaftSettings settings) => TypedLayer.OfProcess.GetDrainTimeout(settings);
 
+    public bool IsMaintenance(EncodedPayload transaction) => TypedLayer.OfProcess.IsMaintenance(transaction);
+
     public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state) =>
         TypedLayer.OfProcess.Create(replica, condition, state);
 }

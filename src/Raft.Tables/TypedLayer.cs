@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Replica;
+using Raft.Tables.Inspection;
 using Raft.Tables.Outbox;
 using Raft.Tables.Queries;
 using Raft.Tables.Rows;
@@ -25,6 +26,8 @@ internal sealed record TypedLayer : IReplicaLayerFactory
     public static TypedLayer Of(RaftEnvironment environment) => (TypedLayer?)environment.Layer ?? new();
 
     public TimeSpan GetDrainTimeout(RaftSettings settings) => settings.Outbox.DrainTimeout;
+
+    public bool IsMaintenance(EncodedPayload transaction) => TransactionText.IsMaintenance(transaction);
 
     public IReplicaLayer? Create(ReplicaContext replica, StateCondition condition, AppliedState state)
     {

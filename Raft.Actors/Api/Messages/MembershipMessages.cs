@@ -76,6 +76,9 @@ public sealed record ConfigurationInfo(long Index, Configuration Configuration, 
 
     /// <summary>The configuration's level, which <see cref="Configuration"/> loses on the way to a client.</summary>
     [Key(4)] internal int Level { get; init; } = GroupLevel.First;
+
+    /// <summary>The group's phase, in a leader's response to <c>ChangePhase</c>; null from a leader of 0.4.0.</summary>
+    [Key(5)] internal PhaseStatus? Phase { get; init; }
 }
 
 /// <summary>The capabilities and status that a member has announced to the leader.</summary>

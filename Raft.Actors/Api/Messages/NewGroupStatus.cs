@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Messages;
 
 /// <summary>A server's part in a new group that waits for an operator.</summary>
@@ -6,8 +8,12 @@ namespace Raft.Messages;
 /// <param name="EphemeralKind">The kind of storage that ends with its container or machine; otherwise null.</param>
 internal sealed record NewGroupStatus(bool NeedsInit, string? Directory, string? EphemeralKind)
 {
+    /// <summary>Whether the server has run a group of this name before, whose data it did not find when it started.</summary>
+    [Key(3)] public bool IsMissing { get; init; }
+
     /// <summary>Says why a group waits, and what to do.</summary>
-    public string Describe(ServerId server) => "the group is new and empty, and refuses requests. If it should have data, check "
+    public string Describe(ServerId server) => "the group is new and empty, and refuses requests. "
+        + (IsMissing ? $"Server {server} has run it before, so its data is missing: check " : "If it should have data, check ")
         + (Directory is null ? "the servers' database" : $"the servers' directories ({server} uses {Directory})")
         + ", or restore it. Otherwise run 'raftctl init' (docs/operations/deployment.md, New cluster)";
 }

@@ -252,6 +252,9 @@ public sealed record RaftStatus : IRaftReply
 
     /// <summary>Whether the server's process encrypts backups, so that a client must not write one without a key.</summary>
     [Key(47)] internal bool HasBackupKey { get; init; }
+
+    /// <summary>Whether this server leads, and refuses writes for the last steps of a restore.</summary>
+    [Key(48)] internal bool IsPausedForRestore { get; init; }
 }
 
 /// <summary>

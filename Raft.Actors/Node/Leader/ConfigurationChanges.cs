@@ -83,19 +83,6 @@ internal sealed class ConfigurationChanges(
         Begin(request, output.Sender, hasWaited: false);
     }
 
-    /// <summary>Ends the wait for a restore, unless another change is in the way. The client then repeats its request.</summary>
-    public void OnOpenGroup(OpenGroup request)
-    {
-        var isMeant = request.Group == state.Configuration.Identity;
-        if (isMeant && state.Configuration.IsWaiting && !leadershipTransfer.IsInProgress && BlockedReason is null)
-        {
-            Append(state.Configuration.Opened());
-        }
-
-        var history = state.Configurations;
-        output.Reply(new ConfigurationInfo(history.LatestIndex, state.Configuration, history.IsLatestCommitted));
-    }
-
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {

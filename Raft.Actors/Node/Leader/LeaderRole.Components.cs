@@ -27,6 +27,7 @@ internal sealed partial class LeaderRole
     private readonly SuffrageReconciler _suffrage;
     private readonly CommandVersionGate _versionGate;
     private readonly RestoreRequests _restores;
+    private readonly PhaseChanges _phaseChanges;
     private readonly SkipRequests _skips;
     private readonly ForwardedCommands _forwarded;
     private readonly EvaluationQueue _evaluation;
@@ -61,11 +62,14 @@ internal sealed partial class LeaderRole
         _pauses = new ReplicationPauses(state, output, Followers);
         _disks = new DiskReserveGate(state, machine, _leadership, Followers);
         _evaluation = new EvaluationQueue(state, output, _leadership, proposals);
-        var validator = new ProposalValidator(state, output, machine, Types, _versionGate, _disks);
-        Admission = new AdmissionController(state, output, machine, _leadership, proposals, validator, _evaluation, snapshots);
+        Phase = new LeaderPhase(state, output, machine, _leadership);
+        var validator = new ProposalValidator(state, output, machine, Phase, Types, _versionGate, _disks);
+        Admission = new AdmissionController(
+            state, output, machine, _leadership, Phase, proposals, validator, _evaluation, snapshots);
         Changes = new ConfigurationChanges(
             state, output, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
         Levels = new LevelChanges(state, output, machine, _leadership, Followers, _versionGate, Changes);
+        _phaseChanges = new PhaseChanges(state, output, Phase, leadershipTransfer, Changes, restores);
         _suffrage = new SuffrageReconciler(state, output, Followers, Changes);
         Monitor = new FollowerMonitor(state, output, machine, health.Release, _leadership, Followers, observations);
         Clocks = new ClockComparison(state, output, _leadership, Followers, machine.Shared.GroupClock);
@@ -81,6 +85,9 @@ internal sealed partial class LeaderRole
 
     /// <summary>The followers and their replication state.</summary>
     public Followers Followers { get; }
+
+    /// <summary>The group's phase, which decides what clients and operators may do.</summary>
+    public LeaderPhase Phase { get; }
 
     /// <summary>Compares the types that the members can read.</summary>
     public CommandTypeValidator Types { get; }

@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Phases;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leader;
@@ -230,9 +231,9 @@ internal sealed partial class LeaderRole
         {
             _output.Reply(new Unavailable(stopped));
         }
-        else if (isRead && _state.Configuration.IsWaiting)
+        else if (isRead && Phase.FindRefusal(GroupAction.Read) is { } waits)
         {
-            _output.Reply(new Unavailable(OpenGroup.Reason));
+            _output.Reply(waits);
         }
         else
         {
@@ -272,8 +273,8 @@ internal sealed partial class LeaderRole
             case MembershipRequest change:
                 Changes.OnRequest(change);
                 break;
-            case OpenGroup open:
-                Changes.OnOpenGroup(open);
+            case ChangePhase change:
+                _phaseChanges.OnRequest(change);
                 break;
             case TransferLeadership transfer:
                 TransferInitiator.OnTransferRequest(transfer);

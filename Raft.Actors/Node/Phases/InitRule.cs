@@ -2,13 +2,15 @@ namespace Raft.Actors.Node.Phases;
 
 /// <summary>
 /// Decides whether a server's group, if it is new, waits for an operator's <c>init</c>. It need not if it is added to a cluster
-/// with data: another group has its data in the same storage, so that storage has not been lost. Thread-safe.
+/// with data: another group has its data in the same storage, and the server has never run this one. Thread-safe.
 /// </summary>
+/// <param name="group">The group's name.</param>
 /// <param name="isAutomatic">Whether the group is a trial, or <c>raft.auto-init</c> is on.</param>
-/// <param name="neighbours">Returns the rules of the process's other groups in the same storage.</param>
-internal sealed class InitRule(bool isAutomatic, Func<IEnumerable<InitRule>> neighbours)
+/// <param name="known">The groups in the same storage.</param>
+internal sealed class InitRule(string group, bool isAutomatic, KnownGroups known)
 {
     private volatile Found _found;
+    private bool _isRemembered;
 
     private enum Found
     {
@@ -19,7 +21,7 @@ internal sealed class InitRule(bool isAutomatic, Func<IEnumerable<InitRule>> nei
     }
 
     /// <summary>Creates the rule of a group that never waits for <c>init</c>.</summary>
-    public static InitRule Automatic => new(isAutomatic: true, static () => []);
+    public static InitRule Automatic => new(string.Empty, isAutomatic: true, new KnownGroups());
 
     /// <summary>The server's directory; null if its journal is elsewhere.</summary>
     public string? Directory { get; init; }
@@ -38,8 +40,8 @@ internal sealed class InitRule(bool isAutomatic, Func<IEnumerable<InitRule>> nei
             }
 
             // A restore of one group must not open the others that have been waiting with it.
-            var found = _found == Found.Nothing ? neighbours().Select(static other => other._found).ToList() : [];
-            if (found.Contains(Found.ServingGroup))
+            var found = _found == Found.Nothing ? known.NeighboursOf(group).ConvertAll(static other => other._found) : [];
+            if (found.Contains(Found.ServingGroup) && !known.HasRunBefore(group))
             {
                 return false;
             }
@@ -48,7 +50,31 @@ internal sealed class InitRule(bool isAutomatic, Func<IEnumerable<InitRule>> nei
         }
     }
 
-    public NewGroupStatus Status => new(NeedsInit != false, Directory, EphemeralKind);
+    public NewGroupStatus Status => new(NeedsInit != false, Directory, EphemeralKind)
+    {
+        IsMissing = _found == Found.Nothing && known.HasRunBefore(group),
+    };
+
+    /// <summary>Records, once, that the group exists. Only its node calls this, before it applies anything.</summary>
+    /// <returns>Why that has failed; otherwise null.</returns>
+    public string? TryRemember()
+    {
+        if (_isRemembered)
+        {
+            return null;
+        }
+
+        _isRemembered = true;
+        try
+        {
+            known.Remember(group);
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return failure.Message;
+        }
+    }
 
     /// <summary>Records what the server's storage held when the process started. Later recoveries are ignored.</summary>
     public void OnRecovered(Configuration configuration)

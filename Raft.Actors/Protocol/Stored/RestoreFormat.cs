@@ -30,15 +30,22 @@ internal static class RestoreFormat
 
     public static void Write(ref WireWriter writer, CompleteRestore message)
     {
-        writer.Index(message.RestoreId);
-        writer.Byte((byte)((message.IsForeign ? Foreign : 0) | (message.IsForWaitingGroup ? ForWaitingGroup : 0)));
+        // COMPAT(0.4.0): its leader would ignore the saved index, but refuses this flag in a group that serves.
+        WriteStep(ref writer, message with { IsForWaitingGroup = message.IsForWaitingGroup || message.Saved is not null });
+        writer.Bool(message.Saved is not null);
+        if (message.Saved is { } saved)
+        {
+            writer.Index(saved.Term);
+            writer.Index(saved.Index);
+        }
     }
 
     public static CompleteRestore ReadComplete(ref WireReader reader)
     {
-        var id = reader.Index();
-        var flags = reader.Choice(Foreign | ForWaitingGroup, "set of restore flags");
-        return new CompleteRestore(id) { IsForeign = (flags & Foreign) != 0, IsForWaitingGroup = (flags & ForWaitingGroup) != 0 };
+        var step = ReadStep(ref reader);
+        return reader.Remaining > 0 && reader.Bool()
+            ? step with { IsForWaitingGroup = false, Saved = new SavedIndex(reader.Index(), reader.Index()) }
+            : step;
     }
 
     public static void Write(ref WireWriter writer, SnapshotRestored message)
@@ -69,7 +76,7 @@ internal static class RestoreFormat
                 Write(ref writer, block);
                 break;
             case CompleteRestore complete:
-                Write(ref writer, complete);
+                WriteStep(ref writer, complete);
                 writer.Bool(complete.IsChecked);
                 break;
             default:
@@ -92,9 +99,22 @@ internal static class RestoreFormat
         {
             EntryKind.BeginRestore => reader.Bool() ? new CancelRestore(reader.Index()) : ReadBegin(ref reader),
             EntryKind.RestoreBlock => ReadBlock(ref reader),
-            _ => ReadComplete(ref reader) with { IsChecked = reader.Bool() },
+            _ => ReadStep(ref reader) with { IsChecked = reader.Bool() },
         };
         reader.End();
         return step;
+    }
+
+    private static void WriteStep(ref WireWriter writer, CompleteRestore step)
+    {
+        writer.Index(step.RestoreId);
+        writer.Byte((byte)((step.IsForeign ? Foreign : 0) | (step.IsForWaitingGroup ? ForWaitingGroup : 0)));
+    }
+
+    private static CompleteRestore ReadStep(ref WireReader reader)
+    {
+        var id = reader.Index();
+        var flags = reader.Choice(Foreign | ForWaitingGroup, "set of restore flags");
+        return new CompleteRestore(id) { IsForeign = (flags & Foreign) != 0, IsForWaitingGroup = (flags & ForWaitingGroup) != 0 };
     }
 }

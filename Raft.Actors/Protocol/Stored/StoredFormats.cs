@@ -29,6 +29,10 @@ internal static class StoredFormats
     public static readonly StoredFormat Origin =
         new("the record of a directory's origin", oldest: 1, written: 1) { IsImplicit = true };
 
+    /// <summary>GroupList. A release that does not know the file leaves it alone.</summary>
+    public static readonly StoredFormat GroupList =
+        new("the list of a server's groups", oldest: 1, written: 1) { IsImplicit = true };
+
     /// <summary>DatabaseMarker.</summary>
     public static readonly StoredFormat DatabaseMarker =
         new("the marker of a PostgreSQL journal", oldest: 1, written: 1) { IsImplicit = true };

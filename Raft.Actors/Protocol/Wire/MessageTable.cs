@@ -93,7 +93,7 @@ internal static class MessageTable
         Request<PrepareRestore>("q.ry"),
         Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
         Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
-        Request<OpenGroup>("q.og"),
+        Request<ChangePhase>("q.og"),
         Request<WakeArchiver>("q.wa"),
         Request<OpenExport>("q.eo"),
         Request<ReadExport>("q.er"),

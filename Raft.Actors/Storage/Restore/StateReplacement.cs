@@ -171,7 +171,8 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         if (!step.IsChecked)
         {
             return new RestoreRefused(
-                "the upload was incomplete when completion was requested; retry the request", RaftOutcome.NotDone);
+                "the upload was incomplete when completion was requested, or the group had changed since it was checked",
+                RaftOutcome.NotDone);
         }
 
         if (isInPlace)

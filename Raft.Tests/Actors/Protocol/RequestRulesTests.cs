@@ -20,7 +20,7 @@ public sealed class RequestRulesTests
         Type[] exempt =
         [
             // These name the group in a field of their own.
-            typeof(OpenGroup), typeof(OpenExport), typeof(EraseDeleted),
+            typeof(ChangePhase), typeof(OpenExport), typeof(EraseDeleted),
 
             // These belong to a read, an export or a restore, and mean nothing to another group. A restore completes only after
             // each member has prepared it.

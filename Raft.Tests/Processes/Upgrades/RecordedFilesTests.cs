@@ -55,6 +55,9 @@ public sealed class RecordedFilesTests
         0.4.0/servers.tar.gz 529e877d7f4982c157c1c309b6e33af7f419982bcd5374ecbe9fef8e46a552b7
         """;
 
+    /// <summary>The formats that the next recording must have a sample of.</summary>
+    private static readonly StoredFormat[] NewerThanAllRecordings = [StoredFormats.GroupList];
+
     [Fact]
     public void Recordings_are_unchanged()
     {
@@ -79,7 +82,7 @@ public sealed class RecordedFilesTests
         var samples = await Task.WhenAll(RecordedRelease.Versions.Select(DepotRecording.Of).Select(StoredSamples.OfAsync));
 
         var formats = samples.SelectMany(static found => found.Versions).Select(static sample => sample.Format);
-        Assert.Empty(StoredFormats.All.Except(formats));
+        Assert.Equal(NewerThanAllRecordings, StoredFormats.All.Except(formats));
         Assert.Empty(Enum.GetValues<EntryKind>().Except(samples.SelectMany(static found => found.EntryKinds)));
     }
 

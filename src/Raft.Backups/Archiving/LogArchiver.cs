@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Archiving;
+using Raft.Actors.Node.Phases;
 using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Backups.Archiving;
@@ -321,14 +322,15 @@ internal sealed class LogArchiver
             hasPredecessor = _predecessors.Count > 0;
             if (_predecessors.Count == 0 && log.NeedsInit)
             {
-                var waiting = new ArchiveStatus { Lag = TimeSpan.Zero, Problem = OpenGroup.Reason, HasPredecessor = false };
+                var waiting = new ArchiveStatus { Lag = TimeSpan.Zero, Problem = PhaseRules.Waits, HasPredecessor = false };
                 _observed = new Observation(waiting, Time.GetTimestamp());
                 return PeerTimeout;
             }
 
             if (_predecessors.Count == 0)
             {
-                await GroupInit.OpenAsync(_group.Client, log.Group, ServerLog.RequestTimeout, stopping).ConfigureAwait(false);
+                await GroupInit.OpenAsync(_group.Client, new ChangePhase(log.Group), ServerLog.RequestTimeout, stopping)
+                    .ConfigureAwait(false);
                 return TimeSpan.Zero;
             }
 

@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Node.Phases;
 
 namespace Raft.Hosting.Health;
 
@@ -166,6 +167,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         ? $"{Label(Leader.ServerId)} is shedding load: {reason} (docs/operations/troubleshooting.md, Overload)"
         : null;
 
+    private string? RestorePause => Leader is { IsPausedForRestore: true } ? PhaseRules.IsPaused : null;
+
     private bool HasUnconfirmedLinks => HealthyFollowers.Any(
         from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
@@ -209,7 +212,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
                 return Members.Where(static member => member.Status!.Integrity.Problem is not null)
                     .Select(static member => $"{member.Label} reports: {member.Status!.Integrity.Problem}")
                     .FirstOrDefault() ?? ReleaseConflict ?? Nonmembers ?? BrokenLink ?? FailingSnapshots ?? SlowMembers
-                    ?? Leader?.ClockProblem ?? Shedding;
+                    ?? Leader?.ClockProblem ?? Shedding ?? RestorePause;
             }
 
             var states = string.Join(", ", failed.Select(static member => $"{member.Label} is {NameOf(member.State)}"));

@@ -1,3 +1,5 @@
+using Raft.Actors.Node.Phases;
+
 namespace Raft.Hosting.Health;
 
 /// <summary>
@@ -28,7 +30,7 @@ internal static class HealthRules
         { Archive: { NotArchived: null, HasPredecessor: not false, Problem: { } problem } } =>
             status.NewGroup?.Directory is { } path ? $"{problem}. The directory of {status.ServerId} is {path}" : problem,
         { NewGroup: { NeedsInit: true } waiting } => waiting.Describe(status.ServerId),
-        { Archive.NotArchived: null } => OpenGroup.Reason,
+        { Archive.NotArchived: null } => PhaseRules.Waits,
         _ => "the group is new, and waits because another server requires 'raftctl init' or archives its log, but "
             + $"{status.ServerId} does neither; give all servers the same raft.auto-init and raft.backup settings",
     };

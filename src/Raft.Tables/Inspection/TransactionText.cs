@@ -33,6 +33,20 @@ internal static class TransactionText
         }
     }
 
+    /// <summary>Returns whether a transaction has begun an epoch, or has fitted the stored data to the release.</summary>
+    public static bool IsMaintenance(EncodedPayload data)
+    {
+        try
+        {
+            return TransactionFormat.Decode(data) is { } done
+                && (done.IsBackfill || done.Name == EffectFormat.NameOf(EffectFormat.WriteMaintenance(isBackfill: false)));
+        }
+        catch (Exception cause) when (IsUnreadable(cause))
+        {
+            return false;
+        }
+    }
+
     /// <summary>Returns whether the library ran a transaction by itself, and left the application's data as it was.</summary>
     public static bool IsBookkeeping(EncodedPayload data)
     {

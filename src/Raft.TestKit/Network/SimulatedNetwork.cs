@@ -67,6 +67,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// </summary>
     public Func<Incarnation, IRaftRequest, Action<object>?>? OnRequest { get; set; }
 
+    /// <summary>Changes a server's requests and responses into what its release would understand and send.</summary>
+    public Func<Incarnation, object, object> Translate { get; set; } = static (_, message) => message;
+
     /// <summary>A one-shot action that runs when the first matching message is sent.</summary>
     public (Func<SimulatedServer, IPeerMessage, bool> Matches, Action Then)? OnceSent { get; set; }
 
@@ -174,7 +177,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     {
         incarnation.IsStopping |= request is Shutdown;
         (client as ClientRef)?.Observer = OnRequest?.Invoke(incarnation, request);
-        SupervisorOf(incarnation).Tell(request, client);
+        SupervisorOf(incarnation).Tell(Translate(incarnation, request), client);
     }
 
     /// <summary>Sends a server's response to a client.</summary>
@@ -185,7 +188,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             return;
         }
 
-        var envelope = Serialize(response);
+        var envelope = Serialize(Translate(from, response));
         world.Schedule(DrawDelay(), null, () => receive(envelope.Read()));
     }
 

@@ -497,8 +497,6 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("init: a client follows the leader at a member's address", "Client/KnownServers.cs",
             "!Identity.IsNone && (_hasLocalServerHadData ||", "Identity.IsNone && (_hasLocalServerHadData ||")
             with { Needs = "stranger" },
-        ForPackage("restore: only another cluster's backup saves the replaced state", "Backups/BackupClient.cs",
-            "if (!plan.ReplacesData ||", "if (!plan.ReplacesOtherData ||") with { Needs = "saved,backup,restore" },
         new("writes admitted into the disk reserve", "Node/Leader/Proposals/ProposalValidator.cs",
             "return GetDiskRejection(proposal);", "return GetDiskRejection(proposal) as InvalidRequest;"),
         new("follower does not report its low disk", "Node/Follower/HeartbeatHandler.cs",
@@ -585,6 +583,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. Subtle,
         .. Levels,
         .. WholeCopies,
+        .. Phases,
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

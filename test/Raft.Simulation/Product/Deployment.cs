@@ -34,6 +34,7 @@ internal sealed class Deployment(Service service)
         }
 
         var process = new ServerProcess(() => server.AkkaAddress, pattern => StartLookups(server, pattern));
+        service.Neighbour?.StartIn(process, environment);
         var (node, discoveryOf) = process.Connect(environment);
         _servers[server.Id] = (process, discoveryOf);
         return node;

@@ -29,6 +29,9 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
 
     public string Name => name;
 
+    /// <summary>The writes that have succeeded, each with the time at which it was requested.</summary>
+    public List<(long Write, TimeSpan Start)> Acknowledged { get; } = [];
+
     /// <summary>Runs a write of a new number, which returns the resulting list, or null if it had no effect.</summary>
     public async Task AppendAsync(Func<long, Task<long[]?>> append)
     {
@@ -40,6 +43,7 @@ internal sealed class KeyHistory(SimulatedCluster cluster, string name, IReadOnl
             if (await append(write) is { } list)
             {
                 Observe(list, start, "a write");
+                Acknowledged.Add((write, start));
             }
         }
         catch (Exception failure) when (SimulatedCluster.OutcomeOf(failure) == RaftOutcome.NotDone)

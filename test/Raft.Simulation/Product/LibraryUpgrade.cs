@@ -118,6 +118,17 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
         return service.Admin.RequestAsync<Applied>(new FinishUpgrade());
     }
 
+    // COMPAT(0.4.0): its leader pauses no writes, ignores uploads at an init, and takes a saved index for a waiting group.
+    public object Translate(ServerId server, object message) => LevelOf(server) == Next
+        ? message
+        : message switch
+        {
+            ChangePhase change => new ChangePhase(change.Open) { IsRestored = true },
+            ConfigurationInfo info => info with { Phase = null },
+            CompleteRestore { Saved: not null } complete => complete with { Saved = null, IsForWaitingGroup = true },
+            _ => message,
+        };
+
     /// <summary>Checks the level and the format of a node's configuration.</summary>
     public void Observe(Replica replica, in NodeObservation node)
     {

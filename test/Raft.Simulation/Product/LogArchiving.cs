@@ -337,7 +337,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
             if (_predecessor is { } lost)
             {
                 // A late retry of the request that opened the lost group must leave this one waiting.
-                Cluster.Spawn(() => Cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(new OpenGroup(lost))));
+                Cluster.Spawn(() => Cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(new ChangePhase(lost))));
             }
 
             await Cluster.DelayAsync(OperatorDelay);
@@ -348,7 +348,8 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
                 // The operator means this group, and not one that replaces it before the request arrives.
                 var group = service.Group.Leader!.Node!.Value.Configuration.Identity;
-                await Cluster.TryAsync(GroupInit.OpenAsync(service.Admin, group, service.Admin.Settings.Timeout, default));
+                await Cluster.TryAsync(
+                    GroupInit.OpenAsync(service.Admin, new ChangePhase(group), service.Admin.Settings.Timeout, default));
             }
         }
 

@@ -24,7 +24,9 @@ internal static class RecoveryActions
         async Task ReplaceAsync()
         {
             var rewind = BeginRewind(service, key => backup.Lists[key]);
-            var replaced = run.Cluster.Plan.SavesReplacedStates ? new CheckedReplacedState(service, rewind) : null;
+            var replaced = run.Cluster.Plan.SavesReplacedStates
+                ? new SavedWrites(service, rewind) { SyncTime = run.PickDuration() / 4 }
+                : null;
             var outcome = await TryRestoreAsync(service, backup, new RestoreOptions(), replaced);
             if (outcome == RaftOutcome.NotDone)
             {
@@ -39,6 +41,10 @@ internal static class RecoveryActions
             }
 
             await EndRestoreAsync(service, rewind, backup);
+            if (outcome == RaftOutcome.Done && replaced is not null)
+            {
+                await replaced.CheckAsync();
+            }
         }
     }
 
@@ -123,12 +129,19 @@ internal static class RecoveryActions
         });
     }
 
-    private static async Task InitializeAsync(Service service)
+    /// <summary>Checks that the group waits which has just replaced a lost one.</summary>
+    public static void RequireWait(Service service)
     {
         if (service.NeedsInit && service.Group.Leader?.Node is { Configuration.IsWaiting: false })
         {
-            service.Cluster.Report($"servers that have lost their disks serve without init; {service.Name}");
+            var lost = service.Neighbour is null ? "their disks" : "a group's folder";
+            service.Cluster.Report($"servers that have lost {lost} serve without init; {service.Name}");
         }
+    }
+
+    private static async Task InitializeAsync(Service service)
+    {
+        RequireWait(service);
 
         // The operator of an archive opens its group, or restores it.
         while (service is { NeedsInit: true, Archiving: null }

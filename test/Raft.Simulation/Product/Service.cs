@@ -31,6 +31,9 @@ internal abstract class Service(SimulatedCluster cluster, string name)
     /// <summary>Whether the servers run without <c>raft.auto-init</c>. Those of the first deployment have it.</summary>
     public bool NeedsInit { get; private set; }
 
+    /// <summary>Another group in the servers' storage; null once they have lost their whole disks.</summary>
+    public Neighbour? Neighbour { get; private set; } = new();
+
     /// <summary>The identity that the last <see cref="VerifyLeader"/> named. Only a check of the clients sends that.</summary>
     public GroupIdentity VerifiedGroup { get; set; }
 
@@ -105,9 +108,16 @@ internal abstract class Service(SimulatedCluster cluster, string name)
         }
     }
 
-    /// <summary>Replaces the servers with empty ones, and restarts the clients, which would stay with the lost cluster.</summary>
+    /// <summary>
+    /// Replaces the servers with empty ones, and restarts the clients, which would stay with the lost cluster. The servers lose
+    /// their whole disks, or only this group's folder.
+    /// </summary>
     public void Redeploy()
     {
+        // A server that has never seen the group commit cannot remember it.
+        var isKnown = Group.Leader is { Node.CommitIndex: > 0 } leader && cluster.Servers.Take(3).Contains(leader.Id);
+        Neighbour = isKnown && SeededRandom.Stream(cluster.World.Seed, "lost folder").Chance(0.6) ? Neighbour : null;
+        cluster.Coverage.Add(Neighbour is null ? "all disks lost" : "all folders lost");
         Hosts.Processes.ForEach(static process => process.Kill());
         NeedsInit = SeededRandom.Stream(cluster.World.Seed, "init").Chance(0.7);
         Deploy();
@@ -213,6 +223,15 @@ internal abstract class Service(SimulatedCluster cluster, string name)
             NodeStepped = server => Group.OnStepped(server),
         };
         Group = new ReplicaGroup(this, Hosts);
+        if (cluster.Plan.IsUpgraded)
+        {
+            var replicas = Group.Replicas;
+            Hosts.Network.Translate = (incarnation, message) =>
+                replicas.FirstOrDefault(replica => replica.Server.Incarnation == incarnation) is { } replica
+                    ? cluster.Library.Translate(replica.Id, message)
+                    : message;
+        }
+
         Hosts.Processes.ForEach(process => process.StepClock(cluster.Clocks.OffsetOf(process.Id)));
         Hosts.Processes.ForEach(static process => process.StartProcess());
         if (cluster.IsHealed)

@@ -49,6 +49,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("abandon", IsFault: false, AbandonedActions.RunAsync),
         new("restore", IsFault: false, RecoveryActions.RestoreAsync),
         new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongBackupAsync),
+        new("operators", IsFault: false, RivalOperators.RunAsync),
         new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
         new("archive restore", IsFault: false, LogArchiving.RestoreMomentAsync),
         new("archived loss", IsFault: false, LogArchiving.LoseClusterAsync),
@@ -70,7 +71,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
     // (docs/reference/restores.md, After a rewind).
     private static readonly ImmutableArray<string> MayLoseEpoch =
     [
-        "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "archived loss",
+        "new cluster", "new group", "recover", "first volumes", "double fault", "volumes return", "archived loss", "operators",
         .. RetiredDraws.RecoverySteps,
     ];
 
@@ -104,6 +105,11 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
             if (name == "stranger")
             {
                 isDrawn &= ClusterPlan.Draw(seed) is { Discovery: null } plan && plan.Features.Contains("ledger");
+            }
+
+            if (name == "operators")
+            {
+                isDrawn = !isArchived && random.Chance(ClusterPlan.Draw(seed).IsUpgraded ? 0.5 : 0.12);
             }
 
             if (name == "upgrade")

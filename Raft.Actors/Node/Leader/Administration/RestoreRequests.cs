@@ -6,6 +6,7 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
+using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Restore;
 using Raft.Actors.Storage.Snapshots;
 
@@ -46,7 +47,8 @@ internal sealed class RestoreRequests(
         output.TellStateMachine(new RestoreCheckRequested(bounded, room, output.Sender));
     }
 
-    private bool IsUnused()
+    /// <inheritdoc cref="PhaseStatus.IsUnused"/>
+    public bool IsUnused()
     {
         if (state.Log.BaseIndex > 0)
         {
@@ -54,8 +56,7 @@ internal sealed class RestoreRequests(
         }
 
         var index = 1L;
-        while (index <= state.Log.LastIndex
-            && state.Log.SlotAt(index).Kind is not (EntryKind.Command or EntryKind.Transaction or EntryKind.CompleteRestore))
+        while (index <= state.Log.LastIndex && !MayHoldData(state.Log.SlotAt(index)))
         {
             index++;
         }
@@ -122,11 +123,6 @@ internal sealed class RestoreRequests(
             {
                 output.Tell(client, response);
             }
-            else if (request.IsForWaitingGroup && !state.Configuration.IsWaiting)
-            {
-                // Only the leader can check this: no command that it admits later can overtake the step that it proposes now.
-                output.Tell(client, new RestoreRefused(CompleteRestore.NoLongerWaits, RaftOutcome.NotDone));
-            }
             else
             {
                 var complete = request with { IsChecked = result.IsValidated };
@@ -134,6 +130,13 @@ internal sealed class RestoreRequests(
             }
         }
     }
+
+    private bool MayHoldData(LogSlot slot) => slot switch
+    {
+        { Kind: EntryKind.Transaction, Entry: { } entry } when machine.Profile.Layer is { } layer =>
+            !layer.IsMaintenance(entry.Data),
+        _ => slot.Kind is EntryKind.Command or EntryKind.Transaction or EntryKind.CompleteRestore,
+    };
 
     private RaftFailure? FindLeadershipFailure(AdmissionController? admission)
     {
@@ -162,5 +165,7 @@ internal sealed class RestoreRequests(
     }
 
     private static void ProposeStep(AdmissionController admission, EntryKind kind, RestoreRequest step, IActorRef client) =>
-        admission.Propose(new Proposal(kind, RestoreFormat.Encode(step), default, client), enqueueTimeout: null);
+        admission.Propose(
+            new Proposal(kind, RestoreFormat.Encode(step), default, client) { Completion = step as CompleteRestore },
+            enqueueTimeout: null);
 }

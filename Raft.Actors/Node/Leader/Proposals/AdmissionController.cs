@@ -1,6 +1,7 @@
 using Raft.Actors.Node.Applying;
 using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Phases;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Payloads;
@@ -15,8 +16,8 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// <see cref="ProposalValidator"/> decides whether it is valid.
 /// </summary>
 internal sealed class AdmissionController(
-    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
-    ProposalValidator validator, EvaluationQueue evaluation, SnapshotCoordinator snapshots)
+    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, LeaderPhase phase,
+    ProposalQueue proposals, ProposalValidator validator, EvaluationQueue evaluation, SnapshotCoordinator snapshots)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -103,7 +104,14 @@ internal sealed class AdmissionController(
     /// </summary>
     private void Append(Proposal proposal, TimeSpan admittedAt)
     {
-        var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
+        var completion = proposal.Completion is { } step ? ApplyPhase(step) : null;
+        var data = completion is null ? proposal.Data : RestoreFormat.Encode(completion);
+        var entry = NewEntry(proposal.Kind, data, proposal.Extensions, proposal.Session);
+        if (proposal.Kind is EntryKind.Command or EntryKind.Transaction || completion is { IsChecked: true })
+        {
+            phase.OnWrite(entry.Index);
+        }
+
         proposals.Accept(entry.Index, proposal, admittedAt);
         if (proposal.TraceParent is { } traceParent)
         {
@@ -114,6 +122,13 @@ internal sealed class AdmissionController(
             state.Append(entry);
         }
     }
+
+    /// <summary>
+    /// Turns the last step of a restore into one that changes nothing, unless the phase allows it now. It is appended either way,
+    /// because only the log knows whether an earlier attempt has succeeded.
+    /// </summary>
+    private CompleteRestore ApplyPhase(CompleteRestore step) =>
+        step with { IsChecked = step.IsChecked && PhaseRules.MayComplete(phase.Current, step, phase.LastWrite) };
 
     private void AppendTraced(LogEntry entry, string traceParent)
     {

@@ -33,6 +33,9 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <inheritdoc cref="Apply.IdempotencyKey"/>
     public string? IdempotencyKey { get; init; }
 
+    /// <summary>The last step of a restore, whose conditions are checked when it is appended; otherwise null.</summary>
+    public CompleteRestore? Completion { get; init; }
+
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
 }
 

@@ -1,7 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Applying;
+using Raft.Actors.Node.Leader.Tracking;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Phases;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol.Payloads;
 
@@ -12,8 +14,8 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// it arrives, and against the group when its turn comes, because the group may change while it waits.
 /// </summary>
 internal sealed class ProposalValidator(
-    NodeState state, NodeOutput output, StateMachineProxy machine, CommandTypeValidator types, CommandVersionGate version,
-    DiskReserveGate disks)
+    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderPhase phase, CommandTypeValidator types,
+    CommandVersionGate version, DiskReserveGate disks)
 {
     /// <summary>Checks a command by itself, and encodes it as a proposal of the current message's sender.</summary>
     public bool TryCreateProposal(
@@ -51,9 +53,14 @@ internal sealed class ProposalValidator(
         return true;
     }
 
-    /// <summary>Checks a proposal against the group's version, types and disks. Returns null if it may be appended.</summary>
+    /// <summary>Checks a proposal against the group's phase, version, types and disks. Returns null if it passes.</summary>
     public RaftFailure? GetRejection(Proposal proposal)
     {
+        if (proposal.Kind == EntryKind.Command && phase.FindRefusal(GroupAction.Write) is { } refusal)
+        {
+            return refusal;
+        }
+
         if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
         {
             return new CommandNotSupported(reason);
@@ -84,21 +91,11 @@ internal sealed class ProposalValidator(
             return new InvalidRequest("this command requires the role operate; see raft.tls.roles on the servers");
         }
 
-        if (state.Configuration.IsWaiting && !MayBeRestore(apply, data))
-        {
-            return new Unavailable(OpenGroup.Reason);
-        }
-
         var error = apply.Session?.ValidationError
             ?? GetKeyRejection(apply, data)
             ?? profile.CommandFilter?.GetRejection(apply.Decoded?.Value ?? data.Bytes);
         return error is null ? null : new InvalidRequest(error);
     }
-
-    /// <summary>Entities are restored by an operator's commands. A typed state machine's would start its timers.</summary>
-    private bool MayBeRestore(Apply apply, EncodedPayload data) =>
-        machine.Profile is { HasTransactions: false, OperatorRule: { } rule }
-        && rule.RequiresOperator(data.Bytes.Span);
 
     private string? GetKeyRejection(Apply apply, EncodedPayload data) =>
         apply.IdempotencyKey is null || (machine.Profile.HasTransactions && data.IsObject)

@@ -237,7 +237,18 @@ internal static class Samples
         ("SnapshotRestored", new SnapshotRestored(129, 5, 65_541)),
         ("RestoreRefused", new RestoreRefused("another is under way", RaftOutcome.NotDone) { IsBusy = true }),
         ("OpenExport", new OpenExport(7, new GroupIdentity(9), new LeaderVerified(3, 131), IncludesSessions: true)),
-        ("OpenGroup", new OpenGroup(Group)),
+        ("OpenGroup", new ChangePhase(Group)),
+        ("OpenGroup/restored", new ChangePhase(Group) { IsRestored = true, PauseFor = 127 }),
+        ("CompleteRestore/saved", new CompleteRestore(127) { Saved = new SavedIndex(5, 128) }),
+        ("ConfigurationInfo/phase", new ConfigurationInfo(7, Servers, true)
+        {
+            Phase = new PhaseStatus(GroupPhase.Paused, new SavedIndex(5, 128), IsUnused: true),
+        }),
+        ("RaftStatus/paused", CheckedStatus() with
+        {
+            IsPausedForRestore = true,
+            NewGroup = new(NeedsInit: true, null, null) { IsMissing = true },
+        }),
         ("WakeArchiver", new WakeArchiver(131, IsRepair: true)),
         ("ConfigurationInfo/waiting", new ConfigurationInfo(1, new(Servers.Servers) { IsWaiting = true }, true)),
         ("RaftStatus/archive", new RaftStatus(

@@ -88,9 +88,15 @@ public sealed class HostileBytesTests
             var bytes = Serializer.ToBinary(message);
             var manifest = Serializer.Manifest(message);
 
-            // Without its last byte, which is the supported level, a heartbeat's response is a whole message of 0.3.0.
-            var required = message is HeartbeatResponse ? bytes.Length - 1 : bytes.Length;
-            var read = Enumerable.Range(0, required).Where(length => TryDeserialize(bytes[..length], manifest)).ToArray();
+            // Without its appended field, such a message is a whole one of an earlier release.
+            var earlier = message switch
+            {
+                HeartbeatResponse => bytes.Length - 1,
+                CompleteRestore step => Serializer.ToBinary(step with { Saved = null }).Length - 1,
+                _ => bytes.Length,
+            };
+            var read = Enumerable.Range(0, bytes.Length)
+                .Where(length => length != earlier && TryDeserialize(bytes[..length], manifest)).ToArray();
 
             Assert.True(
                 read.Length == 0,
