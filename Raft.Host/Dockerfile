@@ -46,10 +46,10 @@ WORKDIR /app
 COPY --from=build /out ./
 COPY hocon/ /app/hocon/
 
-# Volumes mounted here inherit this owner, so the process does not need to run as root.
+# Volumes mounted here inherit this owner, so the process does not need to run as root. The image declares none, because init
+# would take an anonymous volume for one that outlasts the container.
 RUN mkdir -p /data /backups /certificates /authority && chown "$APP_UID" /data /backups /certificates /authority
 USER $APP_UID
-VOLUME /data
 # The host listens on all of the container's interfaces, so it refuses to start unless you set either Raft__Tls__Certificate and
 # Host__Insecure=http, or Host__Insecure=on.
 ENV Raft__Storage__Directory=/data Host__HttpUrl=http://*:8080 Raft__Listen=0.0.0.0:4053

@@ -235,6 +235,26 @@ public sealed class InitTests : IDisposable
         Assert.True(await WaitsAsync(RuntimeOf(app), "dropped"));
     }
 
+    [LinuxTheory]
+    [InlineData("/data", true)]
+    [InlineData("/data/kv/", true)]
+    [InlineData("/my data/kv", true)]
+    [InlineData("/data/claimed/kv", false)]
+    [InlineData("/database", false)]
+    public void Directory_in_an_emptyDir_is_recognized(string directory, bool expected)
+    {
+        const string Volumes = "/var/lib/kubelet/pods/7c1e/volumes";
+        string[] mounts =
+        [
+            "900 800 0:60 / / rw - overlay overlay rw",
+            $"901 900 8:1 {Volumes}/kubernetes.io~empty-dir/data /data rw - ext4 /dev/sda1 rw",
+            $@"902 900 8:1 {Volumes}/kubernetes.io~empty-dir/more /my\040data rw - ext4 /dev/sda1 rw",
+            "903 901 8:16 / /data/claimed rw - ext4 /dev/sdb rw",
+        ];
+
+        Assert.Equal(expected, Disks.IsEmptyDir(directory, mounts));
+    }
+
     [RootFact]
     public void Directory_in_memory_is_recognized() => Assert.Equal("memory", Disks.FindEphemeralKind("/dev/shm"));
 

@@ -17,12 +17,26 @@ internal static class Disks
         Read<(long, long)?>(directory, static disk => (disk.AvailableFreeSpace, disk.TotalSize));
 
     /// <summary>Describes a file system that ends with its container or machine; otherwise null.</summary>
-    public static string? FindEphemeralKind(string directory) => Read(directory, static disk => disk.DriveFormat switch
+    public static string? FindEphemeralKind(string directory) => Read(directory, disk => disk.DriveFormat switch
     {
         "overlay" or "overlayfs" or "fuse.fuse-overlayfs" => "a container's own layer",
         "tmpfs" or "ramfs" or "udev" => "memory",
+        _ when OperatingSystem.IsLinux() && IsEmptyDir(directory, File.ReadLines("/proc/self/mountinfo")) =>
+            "an emptyDir, which ends with its pod",
         _ => null,
     });
+
+    /// <summary>Returns whether a directory is in Kubernetes' emptyDir, which only the source of its mount reveals.</summary>
+    /// <param name="directory">The directory.</param>
+    /// <param name="mounts">The lines of <c>/proc/self/mountinfo</c>. A later mount hides an earlier one.</param>
+    internal static bool IsEmptyDir(string directory, IEnumerable<string> mounts)
+    {
+        var path = $"{Path.GetFullPath(directory).Replace(" ", @"\040", StringComparison.Ordinal)}/";
+        var mount = mounts.Select(static line => line.Split(' '))
+            .LastOrDefault(fields => fields.Length > 4
+                && path.StartsWith($"{fields[4].TrimEnd('/')}/", StringComparison.Ordinal));
+        return mount?[3].Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal) == true;
+    }
 
     private static T? Read<T>(string directory, Func<DriveInfo, T> read)
     {
