@@ -30,7 +30,10 @@ internal static class RecoverCommand
         var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
         var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
         var allGroups = new Option<bool>("--all-groups") { Description = "Recover every group in the data directory" };
-        var force = new Option<bool>("--force") { Description = "Count a former member as lost if it listens but is silent" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Count a former member as lost if it is silent or cannot be reached",
+        };
         var requestedAt = new Option<DateTimeOffset?>("--requested-at")
         {
             Description = "For a script that recovers at a server's start: when the operator asked for it",

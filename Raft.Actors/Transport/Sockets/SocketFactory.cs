@@ -59,20 +59,13 @@ internal sealed class SocketFactory(SocketSettings settings)
         }
     }
 
-    /// <summary>Connects to a peer. A wildcard address is treated as loopback.</summary>
+    /// <summary>Connects to a peer.</summary>
     /// <returns>The connected socket, which the caller must dispose.</returns>
     /// <exception cref="SocketException">The connection failed, or the host name could not be resolved.</exception>
     /// <exception cref="OperationCanceledException">The attempt timed out.</exception>
     public async Task<Socket> ConnectAsync(string host, int port, CancellationToken cancellationToken)
     {
-        var endpoint = await ResolveAsync(host, port, cancellationToken).ConfigureAwait(false);
-        if (endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any))
-        {
-            endpoint.Address = endpoint.AddressFamily == AddressFamily.InterNetworkV6
-                ? IPAddress.IPv6Loopback
-                : IPAddress.Loopback;
-        }
-
+        var endpoint = await ResolvePeerAsync(host, port, settings.PreferIPv6, cancellationToken).ConfigureAwait(false);
         var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -88,16 +81,36 @@ internal sealed class SocketFactory(SocketSettings settings)
         }
     }
 
+    /// <summary>Returns the endpoint at which the transport connects to a peer. A wildcard is treated as loopback.</summary>
+    /// <exception cref="SocketException">The host has no address.</exception>
+    public static async Task<IPEndPoint> ResolvePeerAsync(
+        string host, int port, bool prefersIPv6, CancellationToken cancellationToken)
+    {
+        var endpoint = await ResolveAsync(host, port, prefersIPv6, cancellationToken).ConfigureAwait(false);
+        if (endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any))
+        {
+            endpoint.Address = endpoint.AddressFamily == AddressFamily.InterNetworkV6
+                ? IPAddress.IPv6Loopback
+                : IPAddress.Loopback;
+        }
+
+        return endpoint;
+    }
+
     /// <summary>Resolves a host name to an endpoint, in the configured address family if it has one there.</summary>
     /// <exception cref="SocketException">The host has no address.</exception>
-    public async Task<IPEndPoint> ResolveAsync(string host, int port, CancellationToken cancellationToken)
+    public Task<IPEndPoint> ResolveAsync(string host, int port, CancellationToken cancellationToken) =>
+        ResolveAsync(host, port, settings.PreferIPv6, cancellationToken);
+
+    private static async Task<IPEndPoint> ResolveAsync(
+        string host, int port, bool prefersIPv6, CancellationToken cancellationToken)
     {
         if (IPAddress.TryParse(host, out var ip))
         {
             return new IPEndPoint(Supported(ip), port);
         }
 
-        var family = settings.PreferIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
+        var family = prefersIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
         IPAddress[] found;
         try
         {

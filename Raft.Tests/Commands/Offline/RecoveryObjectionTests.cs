@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Akka.Configuration;
 using Raft.Commands.Offline;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Commands.Offline.JournalAuditTests;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
@@ -18,6 +19,7 @@ public sealed class RecoveryObjectionTests
     private enum Found
     {
         Down,
+        Unreachable,
         Silent,
         Empty,
         ReplacedDisk,
@@ -34,17 +36,18 @@ public sealed class RecoveryObjectionTests
         var random = new Random(1);
         for (var run = 0; run < 5000; run++)
         {
-            var found = Enumerable.Range(0, random.Next(5)).Select(_ => (Found)random.Next(random.Next(2) == 0 ? 7 : 9)).ToList();
+            var found = Enumerable.Range(0, random.Next(5)).Select(_ => (Found)random.Next(random.Next(2) == 0 ? 8 : 10))
+                .ToList();
             var servers = Enumerable.Range(1, found.Count + 1).Select(CreateServer).ToList();
             var plan = Plan(servers);
-            List<ListeningMember> members =
-            [
-                .. found.Zip(servers.Skip(1), static (one, server) => new ListeningMember(server, StatusOf(one, server)))
-                    .Where((_, position) => found[position] != Found.Down),
-            ];
+            var members = found.Zip(servers.Skip(1), static (one, server) => new FormerMember(server, StatusOf(one, server))
+            {
+                IsDown = one == Found.Down,
+                Unreachable = one == Found.Unreachable ? "it has no name" : null,
+            }).ToList();
 
             var intact = found.Count(static one => one >= Found.Intact);
-            var silent = found.Count(static one => one == Found.Silent);
+            var silent = found.Count(static one => one is Found.Silent or Found.Unreachable);
             var majority = (servers.Count / 2) + 1;
             var hasQuorum = found.Exists(static one => one >= Found.Follower) || (intact > 0 && intact + 1 >= majority);
             Assert.True(hasQuorum == (RecoveryObjections.FindQuorum(plan, members) is not null), string.Join(' ', found));
@@ -96,6 +99,38 @@ public sealed class RecoveryObjectionTests
 
         Assert.Equal(!isForced, objection?.Contains("add --force", StringComparison.Ordinal) == true);
         Assert.Equal(isForced, objection is null);
+    }
+
+    [LinuxTheory("Windows refuses a connection that a full queue cannot take")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Member_that_accepts_no_connection_is_lost_only_if_its_machine_refuses_or_the_operator_says_so(bool isForced)
+    {
+        // A listener whose queue is full drops further attempts, as a firewall or a dead machine does.
+        using var full = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        using var queued = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        full.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        full.Listen(0);
+        await queued.ConnectAsync(full.LocalEndPoint!);
+        var plan = Plan(
+        [
+            CreateServer(1),
+            CreateServer(2) with { Address = $"akka.tcp://raft@{full.LocalEndPoint}" },
+            CreateServer(3) with { Address = $"akka.tcp://raft@{closed.LocalEndPoint}" },
+        ]);
+        using var output = new StringWriter();
+        var members = new FormerMembers(RaftSettings.DefaultConfig(), "kv", plan, output)
+        {
+            Timeout = TimeSpan.Zero,
+            IgnoresSilent = isForced,
+        };
+
+        var objection = await members.FindObjectionAsync(TimeProvider.System);
+
+        Assert.Matches(isForced ? "^$" : @"quorum with n2 \(\S+ it has not accepted[^(]*--force", objection ?? string.Empty);
+        Assert.Matches(isForced ? @"lost +n2 .*\n *lost +n3 .*nothing listens there" : "^$", output.ToString());
     }
 
     private static Server CreateServer(int number) =>

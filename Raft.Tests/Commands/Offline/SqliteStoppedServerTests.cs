@@ -257,28 +257,28 @@ public sealed class SqliteStoppedServerTests : IDisposable
         var before = await File.ReadAllBytesAsync(Journal);
 
         var (code, text, error) = await RunAsync(
-            Settings, "kv", "offline", "recover", "--servers", "n1@10.0.0.1:4053,n4@10.0.0.4:4053");
+            Settings, "kv", "offline", "recover", "--servers", "n1@127.0.0.1:4053,n4@127.0.0.4:4053");
 
         Assert.Equal(1, code);
         Assert.Contains("nothing was changed", error, StringComparison.Ordinal);
         Assert.Contains("Uncommitted entries", text, StringComparison.Ordinal);
         Assert.Contains(
-            "after    n1@akka.tcp://raft@10.0.0.1:4053, n4@akka.tcp://raft@10.0.0.4:4053 (entry 4)",
+            "after    n1@akka.tcp://raft@127.0.0.1:4053, n4@akka.tcp://raft@127.0.0.4:4053 (entry 4)",
             text,
             StringComparison.Ordinal);
         Assert.Equal(before, await File.ReadAllBytesAsync(Journal));
 
         await File.WriteAllTextAsync(_directory["peers.json"], """
             [
-              { "id": "n1", "address": "akka.tcp://raft@10.0.0.1:4053" },
-              { "id": "n5", "address": "akka.tcp://raft@10.0.0.5:4053", "suffrage": "nonvoter" }
+              { "id": "n1", "address": "akka.tcp://raft@127.0.0.1:4053" },
+              { "id": "n5", "address": "akka.tcp://raft@127.0.0.5:4053", "suffrage": "nonvoter" }
             ]
             """);
         (code, _, error) = await RunAsync(Settings, "kv", "offline", "recover", "--peers", _directory["peers.json"], "--yes");
         Assert.Equal((0, string.Empty), (code, error));
         using var server = StoppedServer.Open(Settings, new ServerId("n1"), "kv");
         Assert.Equal(
-            "n1@akka.tcp://raft@10.0.0.1:4053, n5@akka.tcp://raft@10.0.0.5:4053 (nonvoter)",
+            "n1@akka.tcp://raft@127.0.0.1:4053, n5@akka.tcp://raft@127.0.0.5:4053 (nonvoter)",
             server.Read().Configuration!.Configuration.ToString());
     }
 

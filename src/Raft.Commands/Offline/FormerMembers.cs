@@ -3,6 +3,8 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
 using Raft.Actors.Client;
+using Raft.Actors.Transport.Sockets;
+using Raft.Actors.Transport.Tls;
 using Raft.Hosting;
 using Raft.Messages;
 
@@ -21,33 +23,52 @@ internal sealed class FormerMembers(Config config, string group, RecoveryPlan pl
     /// <summary>How long a member may stay silent. It may have cached this server's previous IP address for 30 s.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(40);
 
-    /// <summary>Whether a member that stays silent counts as lost.</summary>
+    /// <summary>Whether a member that stays silent, or cannot be reached, counts as lost.</summary>
     public bool IgnoresSilent { get; init; }
 
-    /// <summary>Returns why the group must not be recovered; null if it may.</summary>
+    /// <summary>Returns why the group must not be recovered. If it may be, prints whom that takes for lost.</summary>
     public async Task<string?> FindObjectionAsync(TimeProvider time)
     {
         // After an earlier recovery, the members may run at their new addresses.
-        var others = plan.Before.Configuration.Servers.Concat(plan.Next.Servers)
-            .Where(server => server.Id != plan.Server).DistinctBy(static server => server.Address).ToList();
-        var areListening = await Task.WhenAll(others.Select(IsListeningAsync));
-        ListeningMember[] members =
-            [.. others.Where((_, position) => areListening[position]).Select(static server => new ListeningMember(server, null))];
-        if (members.Length == 0)
-        {
-            return null;
-        }
-
-        await output.WriteLineAsync($"asking   {string.Join(", ", members.Select(static member => member.Server.Id))}");
+        var members = await Task.WhenAll(plan.Before.Configuration.Servers.Concat(plan.Next.Servers)
+            .Where(server => server.Id != plan.Server).DistinctBy(static server => server.Address).Select(ProbeAsync));
+        var startedAt = time.GetTimestamp();
         ActorSystem? system = null;
+        RaftClient? client = null;
         try
         {
-            system = CreateSystem();
-            return await AskAsync(system, members, time);
+            while (true)
+            {
+                if (client is null && Array.FindAll(members, static member => member.IsListening) is [_, ..] listening)
+                {
+                    await output.WriteLineAsync($"asking   {string.Join(", ", listening.Select(static one => one.Server.Id))}");
+                    system = CreateSystem();
+                    var contacts = listening.Select(static member => member.Server.Address);
+                    client = RaftClient.Start(system, new RaftClientSettings { Group = group, Contacts = [.. contacts] });
+                }
+
+                members = await Task.WhenAll(members.Select(member => AskAsync(client, member)));
+                if (RecoveryObjections.FindQuorum(plan, members) is { } quorum)
+                {
+                    return quorum;
+                }
+
+                if (FindDoubt(members) is var doubt && (doubt is null || time.GetElapsedTime(startedAt) >= Timeout))
+                {
+                    return doubt ?? await PrintLostAsync(members);
+                }
+
+                // A name may be missing only for a moment, as when all pods restart.
+                await Task.Delay(PollInterval, time);
+                members = await Task.WhenAll(
+                    members.Select(member => member.Unreachable is null ? Task.FromResult(member) : ProbeAsync(member.Server)));
+            }
         }
         catch (Exception failure) when (failure is RaftConfigurationException or RemoteTransportException or AggregateException)
         {
-            return FindDoubt(members) is { } doubt ? $"{doubt}. Failed to ask them: {failure.GetBaseException().Message}" : null;
+            return FindDoubt(members) is { } doubt
+                ? $"{doubt}. Failed to ask them: {failure.GetBaseException().Message}"
+                : await PrintLostAsync(members);
         }
         finally
         {
@@ -55,48 +76,48 @@ internal sealed class FormerMembers(Config config, string group, RecoveryPlan pl
         }
     }
 
-    private static async Task<bool> IsListeningAsync(Server server)
+    private static async Task<FormerMember> AskAsync(RaftClient? client, FormerMember member) => member.IsListening
+        && await GroupInit.AskAsync(client!, member.Server.Address, default) is { Role: not RaftRole.Recovering } status
+            ? member with { Status = status }
+            : member;
+
+    /// <summary>Connects to the one address that the transport would use. A name's other addresses may lead nowhere.</summary>
+    private async Task<FormerMember> ProbeAsync(Server server)
     {
-        var address = Address.Parse(server.Address);
+        var (address, member) = (Address.Parse(server.Address), new FormerMember(server, Status: null));
+        var prefersIPv6 = config.GetBoolean($"{TlsSettings.Tcp}.dns-use-ipv6", false);
         using var timeout = new CancellationTokenSource(ConnectTimeout);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(address.Host!.Trim('[', ']'), address.Port!.Value, timeout.Token);
-            return true;
+            var endpoint = await SocketFactory.ResolvePeerAsync(address.Host!, address.Port!.Value, prefersIPv6, timeout.Token);
+            using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            await socket.ConnectAsync(endpoint, timeout.Token);
+            return member;
         }
-        catch (Exception failure) when (failure is SocketException or OperationCanceledException)
+        catch (SocketException refused) when (refused.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            // This is how a lost server looks.
-            return false;
+            return member with { IsDown = true };
+        }
+        catch (SocketException failure)
+        {
+            return member with { Unreachable = $"it cannot be reached: {failure.Message}" };
+        }
+        catch (OperationCanceledException)
+        {
+            return member with { Unreachable = $"it has not accepted a connection within {ConnectTimeout.TotalSeconds} s" };
         }
     }
 
-    private string? FindDoubt(ListeningMember[] members) => IgnoresSilent ? null : RecoveryObjections.FindDoubt(plan, members);
+    private string? FindDoubt(FormerMember[] members) => IgnoresSilent ? null : RecoveryObjections.FindDoubt(plan, members);
 
-    private async Task<string?> AskAsync(ActorSystem system, ListeningMember[] members, TimeProvider time)
+    private async Task<string?> PrintLostAsync(FormerMember[] members)
     {
-        var contacts = members.Select(static member => member.Server.Address);
-        var client = RaftClient.Start(system, new RaftClientSettings { Group = group, Contacts = [.. contacts] });
-        var startedAt = time.GetTimestamp();
-        while (true)
+        foreach (var lost in RecoveryObjections.DescribeLost(plan, members))
         {
-            members = await Task.WhenAll(members.Select(async member =>
-                await GroupInit.AskAsync(client, member.Server.Address, default) is { Role: not RaftRole.Recovering } status
-                    ? member with { Status = status }
-                    : member));
-            if (RecoveryObjections.FindQuorum(plan, members) is { } quorum)
-            {
-                return quorum;
-            }
-
-            if (FindDoubt(members) is var doubt && (doubt is null || time.GetElapsedTime(startedAt) >= Timeout))
-            {
-                return doubt;
-            }
-
-            await Task.Delay(PollInterval, time);
+            await output.WriteLineAsync($"lost     {lost}");
         }
+
+        return null;
     }
 
     private ActorSystem CreateSystem()

@@ -59,12 +59,13 @@ spec:
               printf '#!/bin/sh\nexec dotnet {{ ternary "" "/tools" $isHost }}/app/Raft.Host.dll "${@:---help}"\n' > /tools/raftctl
               chmod +x /tools/raftctl
               if [ -e /data/recover ]; then
-                groups=$(cat /data/recover)
+                groups=$(sed s/--force// /data/recover)
+                force=$(grep -o -e --force /data/recover || true)
                 requested=$(date -u -r /data/recover +%FT%T.%3NZ)
                 rm /data/recover
-                recover="/tools/raftctl offline recover --servers $Raft__ServerId@$Raft__Address --requested-at $requested --yes"
+                recover="/tools/raftctl offline recover --servers $Raft__ServerId@$Raft__Address --requested-at $requested --yes $force"
                 for group in $groups; do Raft__Group=$group $recover || echo "Starting $group as it is."; done
-                [ -n "$groups" ] || $recover --all-groups || echo "Starting the server as it is."
+                [ -n "$(echo $groups)" ] || $recover --all-groups || echo "Starting the server as it is."
               fi
           env: &environment
             {{- /* An override keeps its position, because later variables refer to earlier ones. */}}
