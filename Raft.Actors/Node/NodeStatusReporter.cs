@@ -71,7 +71,7 @@ internal sealed class NodeStatusReporter(
             Archive = state.Metrics.DescribeArchive?.Invoke(),
             HasBackupKey = state.Metrics.HasBackupKey,
             IsPausedForRestore = leader?.Phase.Current == GroupPhase.Paused,
-            NewGroup = state.Configuration.IsWaiting ? state.Init.Status : null,
+            NewGroup = state.Configuration is { IsWaiting: true } or { IsEmpty: true } ? state.Init.Status : null,
             Upgrade = new(level, state.SupportedLevel, CanRollBack: storedLevel <= GroupLevel.OfPreviousRelease)
             {
                 Waiting = GroupLevel.FeaturesAbove(level),

@@ -1,5 +1,7 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Actors.Storage.Files;
 using Raft.Hosting;
@@ -102,6 +104,86 @@ public sealed class InitTests : IDisposable
         {
             await Task.WhenAll(apps.Select(static app => app.DisposeAsync().AsTask()));
         }
+    }
+
+    [Fact]
+    public async Task New_application_with_shared_settings_serves_only_Raft_until_init_and_then_starts()
+    {
+        var builder = CreateBuilder("Production");
+        var service = new RecordingService(builder.Configuration);
+        builder.Services.AddSingleton<IHostedService>(service).AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
+        await using var app = builder.Build();
+        app.MapRaft(operate: "all");
+        app.MapGet("/orders", static () => "{}");
+
+        var starting = app.StartAsync();
+        await Poll.UntilAsync(() => app.Urls.ToArray() is [var bound] && !bound.EndsWith(":0", StringComparison.Ordinal));
+
+        var url = app.Urls.Single();
+        Assert.Equal(200, (await app.GetAsync("/raft/health/live")).Status);
+        foreach (var path in new[] { "/raft/health/ready", "/orders" })
+        {
+            var (status, body, _) = await app.GetAsync(path);
+            Assert.Equal(503, status);
+            Assert.Contains("shared settings waits for", body.ToJsonString(), StringComparison.Ordinal);
+        }
+
+        Assert.False(service.Started.IsCompleted);
+        using var http = new HttpClient();
+        (await http.PostAsync($"{url}/raft/init?force", null)).EnsureSuccessStatusCode();
+        await starting.WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.True(service.Started.IsCompleted);
+        Assert.Equal(200, (await app.GetAsync("/orders")).Status);
+        await app.StopAsync();
+        await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync($"{url}/orders"));
+    }
+
+    [Fact]
+    public async Task Server_with_a_replaced_disk_waits_for_its_shared_settings_although_the_rollouts_setting_is_on()
+    {
+        var addresses = HostGroup.FreePorts(3).Select(static (port, number) => $"n{number}@127.0.0.1:{port}").ToArray();
+        var servers = await Task.WhenAll(Enumerable.Range(0, 3).Select(StartServerAsync));
+        try
+        {
+            await RuntimeOf(servers[0].App).GetDictionary<string, string>("settings").SetAsync("Shop:Discount", "20");
+            await Poll.UntilAsync(() => Array.TrueForAll(servers, static one => one.App.Configuration["Shop:Discount"] == "20"));
+            await servers[2].App.StopAsync();
+            await servers[2].App.DisposeAsync();
+            Directory.Delete(_directory["n2"], recursive: true);
+
+            servers[2] = await StartServerAsync(2);
+
+            Assert.Equal("20", await servers[2].Service.Started);
+        }
+        finally
+        {
+            await Task.WhenAll(servers.Select(static server => server.App.DisposeAsync().AsTask()));
+        }
+
+        async Task<(WebApplication App, RecordingService Service)> StartServerAsync(int number)
+        {
+            var builder = TestApplication.CreateBuilder(
+                "Production", "ReadyBeforeBootstrap=true", $"ServerId=n{number}", $"Servers={string.Join(',', addresses)}",
+                $"Storage:Directory={_directory[$"n{number}"]}");
+            var service = new RecordingService(builder.Configuration);
+            builder.Services.AddSingleton<IHostedService>(service).AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
+            var app = builder.Build();
+            await app.StartAsync();
+            return (app, service);
+        }
+    }
+
+    [Fact]
+    public async Task Group_whose_folder_is_missing_is_not_ready_although_the_rollouts_setting_is_on()
+    {
+        await RunAsync(["first", "second"], static runtime => runtime.InitializeAsync(Forced));
+        Directory.Delete(_directory["second"], recursive: true);
+
+        await using var app = await StartAsync("Production", ["first", "second"], "ReadyBeforeBootstrap=true");
+
+        Assert.True(await WaitsAsync(RuntimeOf(app), "second"));
+        Assert.False(await WaitsAsync(RuntimeOf(app), "first"));
+        Assert.Equal(503, (await app.GetAsync("/raft/groups/second/health/ready")).Status);
     }
 
     [Fact]
@@ -235,7 +317,7 @@ public sealed class InitTests : IDisposable
         Assert.True(await WaitsAsync(RuntimeOf(app), "dropped"));
     }
 
-    [LinuxTheory]
+    [LinuxTheory("It has the paths of Linux")]
     [InlineData("/data", true)]
     [InlineData("/data/kv/", true)]
     [InlineData("/my data/kv", true)]
@@ -277,14 +359,36 @@ public sealed class InitTests : IDisposable
 
     private async Task<WebApplication> StartAsync(string environment, string[] groups, params string[] settings)
     {
-        var builder = TestApplication.CreateBuilderWithoutInit(
-            environment,
-            ["ServerId=n1", "Servers=n1@127.0.0.1:0", $"Storage:Directory={_directory.Path}", .. settings]);
+        var builder = CreateBuilder(environment, settings);
         builder.Services.AddRaft(raft => Array.ForEach(groups, group => raft.AddDictionary<string, string>(group, group)));
-        builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         var app = builder.Build();
         app.MapRaft(operate: "all");
         await app.StartAsync();
         return app;
+    }
+
+    private WebApplicationBuilder CreateBuilder(string environment, params string[] settings)
+    {
+        var builder = TestApplication.CreateBuilderWithoutInit(
+            environment,
+            ["ServerId=n1", "Servers=n1@127.0.0.1:0", $"Storage:Directory={_directory.Path}", .. settings]);
+        builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
+        return builder;
+    }
+
+    /// <summary>Records the shared setting with which it was started.</summary>
+    private sealed class RecordingService(IConfiguration configuration) : IHostedService
+    {
+        private readonly TaskCompletionSource<string?> _started = new();
+
+        public Task<string?> Started => _started.Task;
+
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            _started.SetResult(configuration["Shop:Discount"]);
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

@@ -18,7 +18,8 @@ using Raft.Messages;
 namespace Raft.AspNetCore;
 
 /// <summary>
-/// Resolves an application's Raft groups and their endpoints, which become available once the host has started.
+/// Resolves an application's Raft groups and their endpoints, which become available once the host has started, or earlier if its
+/// start waits for an operator.
 /// </summary>
 internal sealed class ApplicationGroups
 {
@@ -28,9 +29,10 @@ internal sealed class ApplicationGroups
     private readonly EndpointSettings _settings;
     private readonly IServiceProvider _services;
     private readonly PolicyAuthorizer _access;
-    private readonly Lazy<ImmutableArray<Group>> _groups;
-    private readonly Lazy<BackupEndpoints> _backups;
-    private readonly Lazy<KeyGroup[]> _keyGroups;
+    private readonly Served _served;
+
+    // The application may start more servers once it runs, so what is served until then is not kept.
+    private readonly Served _servedEarly;
     private readonly CancellationToken _started;
 
     public ApplicationGroups(IServiceProvider services, PolicyAuthorizer access)
@@ -38,40 +40,23 @@ internal sealed class ApplicationGroups
         _services = services;
         _access = access;
         _settings = services.GetService<EndpointSettings>() ?? new();
-        _groups = new(() =>
-        {
-            var servers = ServersOf(services);
-            ServerHealth[] others =
-                [.. servers.Skip(1).Select(static server =>
-                    new ServerHealth(server.System, server.Settings.Group))];
-            var process = new HostProcessInfo(
-                [.. servers.Select(static server => server.Settings.Group)],
-                context => access.IsAuthorizedAsync(context, Role.Operate))
-            {
-                MaySeeReasons = context => access.IsAuthorizedAsync(context, Role.Read),
-                OtherGroupsOf = context => context.Request.RouteValues.ContainsKey(Parameter) ? [] : others,
-                DashboardUrlOf = _settings.DashboardUrlOf,
-                Cluster = servers.Length > 0 ? _settings.ObserveCluster(servers[0].System) : static () => null,
-            };
-            return [.. servers.Select(server => CreateGroup(server, process))];
-        });
-
-        _backups = new(() => new BackupEndpoints(
-            CreateBackupClient(RuntimeOf(services)), RuntimeOf(services)?.Archive, _settings));
-
-        _keyGroups = new(CreateKeyGroups);
+        (_served, _servedEarly) = (CreateServed(), CreateServed());
 
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
         _started = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted;
         if (DesignTimeTool.Current is null)
         {
-            _started.Register(() => _ = _groups.Value);
+            _started.Register(() => _ = _served.Groups.Value);
         }
     }
 
-    private ImmutableArray<Group> All => _started.IsCancellationRequested ? _groups.Value : throw Starting();
+    private Served Current => _started.IsCancellationRequested ? _served
+        : _services.GetService<RaftRuntime>() is { } runtime && ProcessHealth.Of(runtime.ActorSystem).IsStartHeld ? _servedEarly
+        : throw Starting();
 
-    public BackupEndpoints Backups => _started.IsCancellationRequested ? _backups.Value : throw Starting();
+    private ImmutableArray<Group> All => Current.Groups.Value;
+
+    public BackupEndpoints Backups => Current.Backups.Value;
 
     public IReadOnlyList<StartedServer> Servers => [.. All.Select(static group => group.Server)];
 
@@ -143,9 +128,8 @@ internal sealed class ApplicationGroups
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
 
     /// <summary>Returns the groups that hold keys, or the one of them that the request's path names.</summary>
-    public KeyGroupSelection KeysOf(HttpContext context) => _started.IsCancellationRequested
-        ? new(_keyGroups.Value, context.Request.RouteValues[Parameter] as string)
-        : throw Starting();
+    public KeyGroupSelection KeysOf(HttpContext context) =>
+        new(Current.Keys.Value, context.Request.RouteValues[Parameter] as string);
 
     public LockEndpoints LocksOf(HttpContext context) => LockGroupOf(context).Locks;
 
@@ -197,6 +181,29 @@ internal sealed class ApplicationGroups
         return new(server, gateway, endpoints, new LockEndpoints(gateway, _settings));
     }
 
+    private Served CreateServed() => new(
+        new(CreateGroups),
+        new(() => new BackupEndpoints(CreateBackupClient(RuntimeOf(_services)), RuntimeOf(_services)?.Archive, _settings)),
+        new(CreateKeyGroups));
+
+    private ImmutableArray<Group> CreateGroups()
+    {
+        var servers = ServersOf(_services);
+        ServerHealth[] others =
+            [.. servers.Skip(1).Select(static server =>
+                new ServerHealth(server.System, server.Settings.Group))];
+        var process = new HostProcessInfo(
+            [.. servers.Select(static server => server.Settings.Group)],
+            context => _access.IsAuthorizedAsync(context, Role.Operate))
+        {
+            MaySeeReasons = context => _access.IsAuthorizedAsync(context, Role.Read),
+            OtherGroupsOf = context => context.Request.RouteValues.ContainsKey(Parameter) ? [] : others,
+            DashboardUrlOf = _settings.DashboardUrlOf,
+            Cluster = servers.Length > 0 ? _settings.ObserveCluster(servers[0].System) : static () => null,
+        };
+        return [.. servers.Select(server => CreateGroup(server, process))];
+    }
+
     /// <summary>Creates a store for each group of keys. Their commands must never reach another state machine.</summary>
     private KeyGroup[] CreateKeyGroups()
     {
@@ -238,7 +245,9 @@ internal sealed class ApplicationGroups
 
     // Resolving the actor system would create it.
     private static ActorSystem? ApplicationSystemOf(IServiceProvider services) =>
-        RuntimeOf(services) is { IsRescue: true } ? null : services.GetService<ActorSystem>();
+        RuntimeOf(services) is { } runtime && ProcessHealth.Of(runtime.ActorSystem).WithoutApplication is not null
+            ? null
+            : services.GetService<ActorSystem>();
 
     private static RequestRefusedException Starting() =>
         new(StatusCodes.Status503ServiceUnavailable, "the application is starting; try again");
@@ -266,6 +275,8 @@ internal sealed class ApplicationGroups
             ?? throw NotFound($"this process has no server of group '{RequestTarget.Truncate(name)}'; the status endpoint "
                 + "lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
+
+    private sealed record Served(Lazy<ImmutableArray<Group>> Groups, Lazy<BackupEndpoints> Backups, Lazy<KeyGroup[]> Keys);
 
     private sealed record Group(StartedServer Server, RaftGateway Gateway, GroupEndpoints Endpoints, LockEndpoints Locks)
     {

@@ -79,11 +79,6 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
                 "Started in rescue mode, without the application. Restart this process without Raft:Rescue after the restore");
         }
 
-        if (settings.IsReadyBeforeBootstrap)
-        {
-            health.Advice[HealthCheckKind.Ready] = "turn raft.ready-before-bootstrap off once all groups have bootstrapped";
-        }
-
         if (settings is { IsClientOnly: false, Local: null } && settings.Config.GetString("raft.backup.url") is "")
         {
             health.Advice[HealthCheckKind.Archive] =

@@ -82,6 +82,12 @@ internal static class RaftServices
             return;
         }
 
+        if (delaysStart)
+        {
+            services.TryAddSingleton<HeldStart>();
+            RescueMode.AddPolicy(services);
+        }
+
         services.AddSingleton<IHostedService>(provider => new DictionaryWatchService(
             provider.GetRequiredKeyedService<RaftClient>(group),
             name,
@@ -89,6 +95,7 @@ internal static class RaftServices
             async stopping =>
                 await RaftHealthCheck.FindPendingBootstrapAsync(provider.GetRequiredService<RaftRuntime>(), group, stopping)
                     is not null,
+            stopping => provider.GetRequiredService<HeldStart>().AdmitOperatorAsync(group, stopping),
             (copy, stopping) => changed(provider, copy, stopping),
             provider,
             provider.GetRequiredService<ILogger<DictionaryWatchService>>()));

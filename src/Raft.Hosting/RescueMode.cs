@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
 namespace Raft.Hosting;
@@ -11,7 +12,19 @@ internal static class RescueMode
 {
     public const string Path = "raft.rescue";
 
-    private const string WebServer = "Microsoft.AspNetCore.Hosting.GenericWebHostService";
+    public const string WebServer = "Microsoft.AspNetCore.Hosting.GenericWebHostService";
+
+    /// <summary>The policy that holds back the application's endpoints; null without the package that has MapRaft.</summary>
+    public static Type? Policy => Type.GetType("Raft.AspNetCore.RescuePolicy, Raft.AspNetCore");
+
+    /// <summary>Registers <see cref="Policy"/>, which does nothing while the application runs. Idempotent.</summary>
+    public static void AddPolicy(IServiceCollection services)
+    {
+        if (Policy is { } policy)
+        {
+            services.TryAddEnumerable(ServiceDescriptor.Singleton(policy.BaseType!, policy));
+        }
+    }
 
     /// <summary>Replaces the host's services if the setting is on. Otherwise it changes nothing. Idempotent.</summary>
     public static void AddIfRequested(IServiceCollection services, RaftBuilder builder)
@@ -22,13 +35,7 @@ internal static class RescueMode
         }
 
         builder.IsRescue = true;
-
-        // Without that package the application has no MapRaft, so its web server has nothing to serve.
-        var policy = Type.GetType("Raft.AspNetCore.RescuePolicy, Raft.AspNetCore");
-        if (policy is not null)
-        {
-            services.AddSingleton(policy.BaseType!, policy);
-        }
+        AddPolicy(services);
 
         // The host asks for this sequence. An explicit registration of it takes precedence over those of its elements, also over
         // later ones, so the application's services are not even constructed.
@@ -37,7 +44,7 @@ internal static class RescueMode
             provider.GetRequiredService<HostedRuntime>().ConfigureHostedActorSystem(),
             .. services
                 .Where(static service => service is { IsKeyedService: false, ImplementationType.FullName: WebServer })
-                .Where(_ => policy is not null)
+                .Where(static _ => Policy is not null)
                 .Select(service => (IHostedService)ActivatorUtilities.CreateInstance(provider, service.ImplementationType!)),
         ]);
     }

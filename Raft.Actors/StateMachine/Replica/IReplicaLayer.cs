@@ -8,7 +8,7 @@ internal interface IReplicaLayerFactory
     /// <summary>Returns how long a planned end of the leadership waits for <see cref="DrainEffects"/>.</summary>
     TimeSpan GetDrainTimeout(RaftSettings settings);
 
-    /// <summary>Returns whether a transaction is one that every new group runs by itself, and so is no data. Thread-safe.</summary>
+    /// <summary>Returns whether a transaction is one that every new group runs by itself, and so is no data.</summary>
     bool IsMaintenance(EncodedPayload transaction);
 
     /// <summary>Returns the layer for a new replica; null if its state machine applies commands itself.</summary>

@@ -10,7 +10,8 @@ public sealed class ReadinessCheckTests
 {
     private static readonly RaftStatus Serving = HttpApiFixture.Status;
     private static readonly RaftStatus Electing = Serving with { LeaderId = default, LeaderAddress = null };
-    private static readonly RaftStatus Empty = Electing with { Term = 0, LastLogIndex = 0, LastApplied = 0 };
+    private static readonly RaftStatus Empty =
+        Electing with { Term = 0, LastLogIndex = 0, LastApplied = 0, Configuration = Configuration.Empty };
 
     private static readonly (RaftStatus Status, HealthStatus Result)[] Stages =
     [

@@ -13,12 +13,14 @@ namespace Raft.Hosting.Dictionaries;
 /// <param name="name">The dictionary's name.</param>
 /// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
 /// <param name="isInFirstRollout">Returns whether <c>raft.ready-before-bootstrap</c> excuses the group for now.</param>
+/// <param name="admitOperator">Lets an operator reach the process if the group waits for one.</param>
 /// <param name="onChanged">The callback.</param>
 /// <param name="services">The host's container, which the callback uses.</param>
 /// <param name="logger">The logger.</param>
 internal sealed partial class DictionaryWatchService(
     RaftClient client, string name, bool delaysStart, Func<CancellationToken, Task<bool>> isInFirstRollout,
-    Func<KeyValueCopy, CancellationToken, Task> onChanged, IServiceProvider services, ILogger logger)
+    Func<CancellationToken, Task> admitOperator, Func<KeyValueCopy, CancellationToken, Task> onChanged,
+    IServiceProvider services, ILogger logger)
     : BackgroundService, IHostedLifecycleService
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
@@ -39,6 +41,7 @@ internal sealed partial class DictionaryWatchService(
                 return;
             }
 
+            await admitOperator(cancellationToken).ConfigureAwait(false);
             if (Stopwatch.GetElapsedTime(loggedAt) >= BriefAbsenceFilter.GracePeriod)
             {
                 LogWaiting(logger, name);
@@ -80,7 +83,9 @@ internal sealed partial class DictionaryWatchService(
             }
             catch (RaftRequestException failed)
             {
-                if (await isInFirstRollout(stoppingToken).ConfigureAwait(false))
+                // The start must not wait for long after an operator has opened the group, and it logs its own wait.
+                var isStarting = delaysStart && !_firstNotification.Task.IsCompleted && !failed.IsPermanent;
+                if (isStarting || await isInFirstRollout(stoppingToken).ConfigureAwait(false))
                 {
                     await Task.Delay(RolloutPollInterval, stoppingToken).ConfigureAwait(false);
                     continue;
@@ -94,9 +99,8 @@ internal sealed partial class DictionaryWatchService(
 
     [LoggerMessage(
         LogLevel.Warning,
-        "The host is waiting for dictionary '{Name}'; start the other servers of its group. A new cluster must first start with "
-        + "Raft__Rescue=true, so that you can run 'raftctl init' or restore it. A rolling deploy that adds the group needs "
-        + "Raft__ReadyBeforeBootstrap=true")]
+        "The host is waiting for dictionary '{Name}'; start the other servers of its group. If the group is new, run "
+        + "'raftctl init' or restore it. A rolling deploy that adds the group needs Raft__ReadyBeforeBootstrap=true")]
     private static partial void LogWaiting(ILogger logger, string name);
 
     [LoggerMessage(

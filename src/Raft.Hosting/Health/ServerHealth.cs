@@ -26,6 +26,8 @@ internal sealed class ServerHealth(ActorSystem system, string group)
 
     private ProcessHealth Process => ProcessHealth.Of(system);
 
+    private GroupPast Past => Process.Pasts.GetOrAdd(group, _ => GroupPast.Of(system, group));
+
     private ServerMetrics? Metrics => Extension?.MetricsOf(group);
 
     private long ReserveBytes => Metrics?.Disk?.ReserveBytes ?? 0;
@@ -71,7 +73,7 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     {
         var response = await AskStatusAsync(timeout, cancellationToken);
         var problem = Evaluate(response, FindReadinessProblem, timeout);
-        return (problem, problem is null && response is RaftStatus status && IsExcusedUntilBootstrap(status));
+        return (problem, problem is null && response is RaftStatus status && IsNew(status));
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
@@ -82,11 +84,9 @@ internal sealed class ServerHealth(ActorSystem system, string group)
             return "the server is stopping";
         }
 
-        if (Process.IsRescue)
+        if (Process.WithoutApplication is { } reason)
         {
-            return HealthRules.FindReadinessProblem(status) is { } problem
-                ? $"{ProcessHealth.RescueReason}. Also, {problem}"
-                : ProcessHealth.RescueReason;
+            return HealthRules.FindReadinessProblem(status) is { } problem ? $"{reason}. Also, {problem}" : reason;
         }
 
         if (IsExcusedUntilBootstrap(status))
@@ -100,6 +100,11 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     /// <summary>Returns whether the server is ready only because <c>raft.ready-before-bootstrap</c> says so.</summary>
     public async Task<bool> IsExcusedUntilBootstrapAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         Process.IsReadyBeforeBootstrap && (await CheckReadinessAsync(timeout, cancellationToken)).IsExcused;
+
+    /// <summary>Returns whether the group waits for an operator, with no excuse in sight.</summary>
+    public async Task<bool> IsWaitingAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        await AskStatusAsync(timeout, cancellationToken) is RaftStatus { Configuration.IsWaiting: true } status
+        && !(Process.IsReadyBeforeBootstrap && Past.MayBeNew(status) != false);
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
@@ -132,8 +137,10 @@ internal sealed class ServerHealth(ActorSystem system, string group)
         var other => $"the node responded with {other.GetType().Name} instead of a status",
     };
 
+    private static bool IsNew(RaftStatus status) => HealthRules.IsBeforeFirstLeader(status) || status.Configuration.IsWaiting;
+
     private bool IsExcusedUntilBootstrap(RaftStatus status) =>
-        Process.IsReadyBeforeBootstrap && (HealthRules.IsBeforeFirstLeader(status) || status.Configuration.IsWaiting);
+        Process.IsReadyBeforeBootstrap && IsNew(status) && Past.MayBeNew(status) == true;
 
     /// <summary>Returns the node's response to a status request, or null after the timeout.</summary>
     private async Task<object?> AskStatusAsync(TimeSpan timeout, CancellationToken cancellationToken)
