@@ -37,7 +37,7 @@ public sealed class BankMigrationTests(ITestOutputHelper output)
         });
 
         ImportReport imported = null!;
-        var onRaft = branch.Build([branch], storage, akka => akka
+        var onRaft = branch.Build([branch], $"{storage}\nraft.auto-init = on", akka => akka
             .AddHocon(oldSql.Plugins, HoconAddMode.Append)
             .WithActors(async (system, _) => imported = await JournalImport.RunAsync(system, [ImportSource.Sql()])));
         await RunAsync(onRaft, RaftReadJournal.Identifier, async queries =>

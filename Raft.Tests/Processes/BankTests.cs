@@ -151,7 +151,7 @@ public sealed class BankTests : IDisposable
     internal static int RunBranch(string file)
     {
         var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
-        branches[0].Build(branches[1..], $"raft {{ {ShortLog}\n{Scrubbing}\n}}").Run();
+        branches[0].Build(branches[1..], $"raft {{ auto-init = on\n{ShortLog}\n{Scrubbing}\n}}").Run();
         return 0;
     }
 

@@ -38,8 +38,6 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
         raft.servers = [{{string.Join(", ", all.Select(
             static branch => $"{{ id = {branch.Id}, address = \"{branch.RaftAddress}\" }}"))}}]
         raft.storage.directory = data
-        # The demonstration's data is disposable. A real bank runs 'raftctl init' once instead.
-        raft.auto-init = on
         """;
 
     public WebApplication Build(

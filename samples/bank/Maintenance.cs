@@ -104,7 +104,9 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         }
 
         var options = new ImportOptions { Progress = new Progress<ImportProgress>(Console.WriteLine) };
-        await here.Build(all, beforeAccounts: akka => akka
+
+        // The import runs before the port for 'raftctl init' opens. It fills the new group, so that need not wait.
+        await here.Build(all, "raft.auto-init = on", akka => akka
             .AddHocon(new SqlFile(file).Plugins, HoconAddMode.Append)
             .WithActors(async (system, _, services) =>
             {

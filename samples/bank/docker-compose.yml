@@ -1,8 +1,10 @@
 # The bank's three branches, each with its own container and volume. There is no database.
+#   export RAFT_HTTP_TOKEN=$(openssl rand -hex 32)
 #   dotnet build -c Release && docker-compose up -d
+#   curl --retry 30 --retry-all-errors -X POST -H "Authorization: Bearer $RAFT_HTTP_TOKEN" http://127.0.0.1:5111/raft/init  # once
 #   docker-compose run customers        # meanwhile: docker-compose kill b2 && docker-compose start b2
 #   curl http://127.0.0.1:5111/accounts/ann
-# The dashboard is at http://127.0.0.1:5111/raft. To operate it, export RAFT_HTTP_TOKEN before you start the branches.
+# The dashboard is at http://127.0.0.1:5111/raft. To operate it, sign in with that token.
 # The branches communicate without TLS inside the Compose network. HTTP is published on loopback only.
 version: "3.8"
 

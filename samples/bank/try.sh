@@ -7,6 +7,9 @@ program=bin/Release/net10.0/bank
 [ -x "$program" ] || dotnet build -c Release
 trap '{ kill $(jobs -p); wait; } 2> /dev/null' EXIT
 
+# This script's data is disposable. A real bank is initialized once instead, as docker-compose.yml shows.
+export Raft__AutoInit=true
+
 # Restarts a branch whenever it exits, as systemd or Docker would.
 keep() {
     trap 'kill -9 $!; exit' TERM

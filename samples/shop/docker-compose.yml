@@ -16,8 +16,6 @@ x-settings: &settings
   Raft__Storage__Directory: /data
   Raft__Tls__Insecure: "true"
   RAFT_HTTP_TOKEN: ${RAFT_HTTP_TOKEN:-}
-  # The sample's data is disposable. Otherwise, remove this and run `raftctl init` once.
-  Raft__AutoInit: "true"
 
 services:
   s1:
