@@ -18,8 +18,7 @@ public static class LeaseExtensions
     /// <remarks>
     /// It also adds a health check with the tag <c>ready</c> that acquires and releases a lease, so that an unreachable group
     /// is detected before the lease is needed.
-    /// <para>If the HOCON sets <c>akka.cluster.sharding.use-lease</c> to this lease, that is copied to
-    /// <c>ShardedDaemonProcess</c>. A shard region's <c>LeaseImplementation</c> applies only to that region.</para>
+    /// <para><c>ShardedDaemonProcess</c> gets this lease too, unless the HOCON names another one for it or for sharding.</para>
     /// </remarks>
     public static RaftBuilder AddAkkaLease(this RaftBuilder raft, RaftLeaseOption? lease = null)
     {

@@ -18,6 +18,9 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
 
     protected string ConfigPath => lease.ConfigPath;
 
+    /// <summary>Whether singletons and shards use the lease, and not only the cluster itself.</summary>
+    protected virtual bool IsForActors => true;
+
     public override void Validate(RaftBuilder builder, Config settings)
     {
         var group = builder.Locks?.Group
@@ -31,7 +34,11 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
     public override void Configure(AkkaConfigurationBuilder application, Config settings)
     {
         lease.Apply(application);
-        ExtendToDaemons(application);
+        if (IsForActors)
+        {
+            ExtendToDaemons(application);
+        }
+
         application.WithHealthCheck(
             $"raft-lease {ConfigPath[(ConfigPath.LastIndexOf('.') + 1)..]}",
             (system, _, cancellationToken) => CheckHealthAsync(system, cancellationToken),
@@ -44,7 +51,10 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
     {
         const string DaemonLease = "akka.cluster.sharded-daemon-process.sharding.use-lease";
         var config = application.Configuration.GetOrElse(Config.Empty);
-        if (config.GetString("akka.cluster.sharding.use-lease") == ConfigPath && config.GetString(DaemonLease) is null or "")
+
+        // A lease in ShardOptions is not in the HOCON, so only another one there shows that this lease is not meant.
+        var sharding = config.GetString("akka.cluster.sharding.use-lease");
+        if ((string.IsNullOrEmpty(sharding) || sharding == ConfigPath) && string.IsNullOrEmpty(config.GetString(DaemonLease)))
         {
             application.AddHocon($"{DaemonLease} = \"{ConfigPath}\"", HoconAddMode.Prepend);
         }
@@ -91,6 +101,8 @@ internal sealed class SplitBrainResolverFeature(string? role) : LeaseFeature(
     nameof(LeaseExtensions.AddSplitBrainResolver),
     new RaftLeaseOption("raft-split-brain-resolver") { OperationTimeout = TimeSpan.FromSeconds(15) })
 {
+    protected override bool IsForActors => false;
+
     public override void Configure(AkkaConfigurationBuilder application, Config settings)
     {
         base.Configure(application, settings);
