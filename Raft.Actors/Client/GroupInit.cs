@@ -93,6 +93,13 @@ internal static class GroupInit
                     $"{id} would lose its data at a restart, because {directory} is in {kind}. Set raft.storage.directory to a "
                     + "volume, or add --force");
             }
+
+            if (status.NewGroup?.Sharers.FirstOrDefault(other => members.Any(member => member.Id.Value == other)) is { } sharer)
+            {
+                return new ConfigurationRefused(
+                    $"{id} and {sharer} keep their journals in one database, whose loss they would not survive. Give each its "
+                    + "own in raft.storage.connection-string, with an empty directory, or add --force");
+            }
         }
 
         return archives is [var first, ..] && !archives.Exists(static archive => archive.HasPredecessor == false)

@@ -4,8 +4,8 @@ namespace Raft;
 public sealed record InitOptions
 {
     /// <summary>
-    /// Whether to accept a server whose directory is in memory or in a container's own layer, or that does not respond and so
-    /// cannot be checked; false by default.
+    /// Whether to accept a server whose directory ends with its container or machine, that shares its database with another, or
+    /// that does not respond and so cannot be checked; false by default.
     /// </summary>
     public bool Force { get; init; }
 

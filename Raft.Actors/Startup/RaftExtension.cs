@@ -180,7 +180,11 @@ public sealed class RaftExtension : IExtension
         var groups = Directory.Exists(own) ? new GroupList(own) : null;
         return isOwnJournal && storage.Provider != StorageProvider.Postgres
             ? new(key, own, Disks.FindEphemeralKind(directory)) { Groups = groups }
-            : new(key, Directory: null, EphemeralKind: null) { Groups = groups };
+            : new(key, Directory: null, EphemeralKind: null)
+            {
+                Groups = groups,
+                Sharers = isOwnJournal ? RaftStorage.SharersOf(_system.Settings.Config, settings.Group) : [],
+            };
     }
 
     private (Func<ClusterView> View, Action<string> Down)? FindCluster(RaftSettings settings)

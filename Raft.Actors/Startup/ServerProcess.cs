@@ -78,6 +78,7 @@ internal sealed class ServerProcess(Func<Address> address, Func<string, Numbered
         {
             Directory = storage.Directory,
             EphemeralKind = storage.EphemeralKind,
+            Sharers = storage.Sharers,
         };
         known.Add(settings.Group, rule, storage.Groups);
         return rule;
@@ -115,4 +116,7 @@ internal sealed record StorageLocation(string Key, string? Directory, string? Ep
 {
     /// <summary>The list of the groups that the server has run; null if it has no directory.</summary>
     public IGroupList? Groups { get; init; }
+
+    /// <inheritdoc cref="NewGroupStatus.Sharers"/>
+    public ImmutableArray<string> Sharers { get; init; } = [];
 }

@@ -11,11 +11,17 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <summary>The configuration key of <see cref="UsesDatabase"/>, next to the group's plugin sections.</summary>
     public const string UsesDatabaseKey = "uses-database";
 
+    /// <summary>The configuration key of <see cref="Sharers"/>, next to the group's plugin sections.</summary>
+    public const string SharersKey = "sharers";
+
     /// <summary>The root directory for a durable state machine's data, regardless of where the journal is stored.</summary>
     public string StateRoot { get; set; } = string.Empty;
 
     /// <summary>Whether the journal or the snapshots are in SQLite or PostgreSQL.</summary>
     public virtual bool UsesDatabase => true;
+
+    /// <summary>The group's other servers that had opened their journals in the same tables when this one was opened.</summary>
+    public IReadOnlyList<string> Sharers { get; protected init; } = [];
 
     public string Group => group;
 
@@ -41,6 +47,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
         return $$"""
             {{RaftStorage.PluginId(group, StateRootKey)}} = {{HoconText.Quote(StateRoot)}}
             {{RaftStorage.PluginId(group, UsesDatabaseKey)}} = {{(UsesDatabase ? "on" : "off")}}
+            {{RaftStorage.PluginId(group, SharersKey)}} = [{{string.Join(", ", Sharers.Select(HoconText.Quote))}}]
             {{journal}} {
             {{SetUpJournal(journal, sharesThreads)}}
             }

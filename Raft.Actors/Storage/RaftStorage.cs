@@ -255,6 +255,10 @@ internal sealed class RaftStorage : IDisposable
     internal static bool UsesDatabase(Config system, string group) =>
         system.GetBoolean(PluginId(group, GroupStorage.UsesDatabaseKey));
 
+    /// <inheritdoc cref="GroupStorage.Sharers"/>
+    internal static ImmutableArray<string> SharersOf(Config system, string group) =>
+        [.. system.GetStringList(PluginId(group, GroupStorage.SharersKey), [])];
+
     /// <summary>Returns the group's directory, which contains one subdirectory per server. It may not exist yet.</summary>
     internal static string DirectoryOf(Config system, string group) => Path.Combine(
         Path.GetFullPath(system.GetString(PluginId(group, GroupStorage.StateRootKey), null)

@@ -282,6 +282,20 @@ public sealed class InitTests : IDisposable
         Assert.Equal(expected, obstacle?.GetType());
     }
 
+    [Theory]
+    [InlineData("n2", false, true)]
+    [InlineData("n2", true, false)]
+    [InlineData("former", false, false)]
+    public void Init_refuses_voters_that_share_a_database(string sharer, bool force, bool isRefused)
+    {
+        var alone = new RaftStatus { NewGroup = new(NeedsInit: true, Directory: null, EphemeralKind: null) };
+        var sharing = alone with { NewGroup = alone.NewGroup with { Sharers = [sharer] } };
+
+        var obstacle = GroupInit.FindObstacle([(new("n1"), sharing), (new("n2"), alone)], new() { Force = force });
+
+        Assert.Equal(isRefused, obstacle?.Message.Contains("n1 and n2 keep their", StringComparison.Ordinal) == true);
+    }
+
     [Fact]
     public void Init_waits_for_a_voter_that_has_not_reported_its_directory() =>
         Assert.IsType<Unavailable>(GroupInit.FindObstacle([(new ServerId("n1"), null)], new()));

@@ -12,7 +12,7 @@ internal static class InitCommand
 
     public static CliCommand Create(ServerOptions options)
     {
-        var force = new Option<bool>("--force") { Description = "Accept a directory in memory or in a container's own layer" };
+        var force = new Option<bool>("--force") { Description = "Accept a temporary directory, or a shared database" };
         var ignoreArchive = new Option<bool>("--ignore-archive")
         {
             Description = "Start empty although the store has an earlier cluster's log archive, or cannot be listed",

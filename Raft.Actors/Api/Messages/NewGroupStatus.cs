@@ -11,6 +11,9 @@ internal sealed record NewGroupStatus(bool NeedsInit, string? Directory, string?
     /// <summary>Whether the server has run a group of this name before, whose data it did not find when it started.</summary>
     [Key(3)] public bool IsMissing { get; init; }
 
+    /// <summary>The ids of the group's other servers whose journals are in the same tables of PostgreSQL.</summary>
+    [Key(4)] public ImmutableArray<string> Sharers { get; init; } = [];
+
     /// <summary>Says why a group waits, and what to do.</summary>
     public string Describe(ServerId server) => "the group is new and empty, and refuses requests. "
         + (IsMissing ? $"Server {server} has run it before, so its data is missing: check " : "If it should have data, check ")

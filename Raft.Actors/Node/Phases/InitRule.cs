@@ -29,6 +29,9 @@ internal sealed class InitRule(string group, bool isAutomatic, KnownGroups known
     /// <summary>The kind of storage that ends with its container or machine; null if the directory outlasts them.</summary>
     public string? EphemeralKind { get; init; }
 
+    /// <inheritdoc cref="NewGroupStatus.Sharers"/>
+    public ImmutableArray<string> Sharers { get; init; } = [];
+
     /// <summary>Whether a new group waits for <c>init</c>; null while another group has yet to read its journal.</summary>
     public bool? NeedsInit
     {
@@ -53,6 +56,7 @@ internal sealed class InitRule(string group, bool isAutomatic, KnownGroups known
     public NewGroupStatus Status => new(NeedsInit != false, Directory, EphemeralKind)
     {
         IsMissing = _found == Found.Nothing && known.HasRunBefore(group),
+        Sharers = Sharers,
     };
 
     /// <summary>Records, once, that the group exists. Only its node calls this, before it applies anything.</summary>

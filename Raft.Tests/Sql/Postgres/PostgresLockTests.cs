@@ -53,6 +53,17 @@ public sealed class PostgresLockTests : IDisposable
     }
 
     [PostgresFact]
+    public void Storage_names_the_other_servers_of_its_group_in_the_same_database()
+    {
+        using var first = RaftStorage.Open(Own, N1, _group);
+        using var unrelated = RaftStorage.Open(Own, new ServerId("n3"), $"{_group}x");
+        using var second = RaftStorage.Open(OtherMachine, new ServerId("n2"), _group);
+
+        Assert.Empty(RaftStorage.SharersOf(first.Config, _group));
+        Assert.Equal<string>(["n1"], RaftStorage.SharersOf(second.Config, _group));
+    }
+
+    [PostgresFact]
     public async Task Session_of_a_plugin_holds_the_lock_by_itself()
     {
         await using var first = StorageHarness.Start(Own, _group);

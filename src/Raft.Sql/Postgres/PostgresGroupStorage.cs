@@ -36,6 +36,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         : base(group, server)
     {
         Location = location;
+        Sharers = FindSharers(held, group, server);
         _lock = held;
         _directoryLock = directoryLock;
         _plugins = plugins;
@@ -225,6 +226,26 @@ internal sealed class PostgresGroupStorage : GroupStorage
                 $"server {server} of group {group} cannot use its journal in {schema}, and has changed nothing: "
                 + StoredFormats.JournalEvent.DescribeRefusal(row[0]));
         }
+    }
+
+    // Each server has recorded itself by now, so of two that start together, at least one finds the other.
+    private static List<string> FindSharers(PostgresLock held, string group, ServerId server)
+    {
+        var prefix = PersistenceIdOf(group, server)[..^server.Value.Length];
+        using var connection = held.OpenSession();
+        using var command = new NpgsqlCommand(
+            $"SELECT persistence_id FROM {JournalOwnerTable.Name} WHERE starts_with(persistence_id, $1) AND persistence_id <> $2",
+            connection);
+        command.Parameters.AddWithValue(prefix);
+        command.Parameters.AddWithValue(PersistenceIdOf(group, server));
+        using var rows = command.ExecuteReader();
+        var sharers = new List<string>();
+        while (rows.Read())
+        {
+            sharers.Add(rows.GetString(0)[prefix.Length..]);
+        }
+
+        return sharers;
     }
 
     // The search path may come from the role or the database, so the connection string does not tell the schema.

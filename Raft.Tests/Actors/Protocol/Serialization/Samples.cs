@@ -247,7 +247,7 @@ internal static class Samples
         ("RaftStatus/paused", CheckedStatus() with
         {
             IsPausedForRestore = true,
-            NewGroup = new(NeedsInit: true, null, null) { IsMissing = true },
+            NewGroup = new(NeedsInit: true, null, null) { IsMissing = true, Sharers = ["n2"] },
         }),
         ("WakeArchiver", new WakeArchiver(131, IsRepair: true)),
         ("ConfigurationInfo/waiting", new ConfigurationInfo(1, new(Servers.Servers) { IsWaiting = true }, true)),
