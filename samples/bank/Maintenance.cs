@@ -85,7 +85,9 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
     private async Task<int> ExportAsync(string file)
     {
         await using var client = StartClient();
-        var report = await new SqlFile(file).ExportAsync(client, new ExportTarget());
+
+        // The bank has no projection that stores an offset.
+        var report = await new SqlFile(file).ExportAsync(client, new ExportTarget { Offsets = [] });
         Console.WriteLine($"{file} has {report.Events} events and {report.Snapshots} snapshots of {report.Entities} entities.");
         return 0;
     }

@@ -16,6 +16,8 @@ public sealed class SqlExportTests : IAsyncLifetime, IDisposable
 {
     private const StringComparison Ordinal = StringComparison.Ordinal;
 
+    private static readonly ExportTarget NoOffsets = new() { Offsets = [] };
+
     private readonly SingleEntityServer _server = new();
     private readonly TemporaryDirectory _directory = new();
 
@@ -63,7 +65,19 @@ public sealed class SqlExportTests : IAsyncLifetime, IDisposable
             Assert.Equal(expected.Select(ContentOf), actual.Select(ContentOf));
         }
 
-        await AssertRefusedAsync(raft, new ExportTarget(), "already hold");
+        await AssertRefusedAsync(raft, NoOffsets, "already hold");
+    }
+
+    [Fact]
+    public async Task Export_without_offsets_is_refused_and_leaves_the_tables_empty()
+    {
+        await using var raft = Start(isOnRaft: true);
+        await (await raft.StartAsync("a")).WriteAsync("event");
+
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => JournalExport.RunAsync(raft.System, new ExportTarget()));
+
+        Assert.Contains("ExportTarget.Offsets is not set", refusal.Message, Ordinal);
+        Assert.Equal(1, (await JournalExport.RunAsync(raft.System, NoOffsets)).Events);
     }
 
     [Fact]
@@ -75,8 +89,8 @@ public sealed class SqlExportTests : IAsyncLifetime, IDisposable
 
         await AssertRefusedAsync(raft, new ExportTarget { Offsets = [1] }, "offset 1 belongs to events that were lost");
         await AssertRefusedAsync(raft, new ExportTarget { Offsets = [long.MaxValue] }, "does not belong");
-        await AssertRefusedAsync(raft, new ExportTarget(), "manifest 'word'");
-        await AssertRefusedAsync(raft, new ExportTarget { DropsAdapterManifests = true }, "event 1 of 'split'");
+        await AssertRefusedAsync(raft, NoOffsets, "manifest 'word'");
+        await AssertRefusedAsync(raft, NoOffsets with { DropsAdapterManifests = true }, "event 1 of 'split'");
     }
 
     [Fact]
@@ -86,7 +100,7 @@ public sealed class SqlExportTests : IAsyncLifetime, IDisposable
         await (await raft.StartAsync("a")).WriteAsync("event");
         var late = new Lazy<Task>(() => _server.ApplyAsync(new ImportEvents("late", 0, [], 1)));
 
-        await AssertRefusedAsync(raft, new ExportTarget { Includes = id => late.Value.Wait(-1) && id == "a" }, "has changed");
+        await AssertRefusedAsync(raft, NoOffsets with { Includes = id => late.Value.Wait(-1) && id == "a" }, "has changed");
     }
 
     [Theory]
@@ -113,7 +127,7 @@ public sealed class SqlExportTests : IAsyncLifetime, IDisposable
     {
         await using var raft = Start(isOnRaft: true);
         await (await raft.StartAsync("a")).WriteAsync("event");
-        await JournalExport.RunAsync(raft.System, new ExportTarget());
+        await JournalExport.RunAsync(raft.System, NoOffsets);
 
         raft.System.Settings.InjectTopLevelFallback($"{SqlReadJournal.Identifier}.allow-beside-raft = on");
 

@@ -9,14 +9,20 @@ namespace Raft.Persistence;
 public sealed record ExportTarget(
     string Journal = "akka.persistence.journal.sql", string SnapshotStore = "akka.persistence.snapshot-store.sql")
 {
+    private readonly IReadOnlyCollection<long>? _offsets;
+
     /// <summary>Returns whether to export the entity with a given persistence ID; by default, all are exported.</summary>
     public Func<string, bool> Includes { get; init; } = static _ => true;
 
     /// <summary>
-    /// The offsets that projections have stored outside the journal; none by default. <see cref="ExportReport.Offsets"/> has the
-    /// SQL offset of each.
+    /// The offsets that projections have stored outside the journal. Required: set it to <c>[]</c> if there are none.
+    /// <see cref="ExportReport.Offsets"/> has the SQL offset of each.
     /// </summary>
-    public IReadOnlyCollection<long> Offsets { get; init; } = [];
+    public IReadOnlyCollection<long> Offsets
+    {
+        get => _offsets ?? [];
+        init => _offsets = value;
+    }
 
     /// <summary>
     /// Whether to export events whose event adapter gave them a manifest; false by default. Akka.Persistence.Sql does not store
@@ -26,6 +32,8 @@ public sealed record ExportTarget(
 
     /// <summary>The timeout of each request to the database, and of the wait for the group; 1 minute by default.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
+
+    internal bool IsOffsetsSet => _offsets is not null;
 
     internal ImmutableList<StoredProjection> Projections { get; private init; } = [];
 
