@@ -101,7 +101,8 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
         await AssertFailsAsync(
             $"one history: 'both' in {JournalOf(Main)} and {JournalOf(Sharding)}.",
             () => JournalImport.RunAsync(system, [Sources[0], sharing]));
-        Assert.Equal(0, (await _server.System.Group.ReadAsync<EntityStatistics>(new ReadStatistics())).Changes);
+        var stored = await _server.System.Group.ReadAsync<EntityPage>(new ReadEntities(0, 1024));
+        Assert.Equal(ImportMarker.Entity, Assert.Single(stored.Entities));
 
         var report = await JournalImport.RunAsync(system, [Sources[0].Where(static entity => entity != "both"), sharing]);
 
@@ -168,6 +169,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
 
         await AssertFailsAsync("stopped at 'unknown'", () => JournalImport.RunAsync(application.System, [source]));
 
+        await JournalImport.RunAsync(application.System, [source.Where(static entity => entity == "legacy")]);
         Assert.Equal(["placed"], await application.RecoverAsync("legacy"));
     }
 
@@ -228,7 +230,6 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
         ImportSource[] sources = [WithProjection(Sources[0], "projection")];
 
         await JournalImport.RunAsync(system, sources, new() { CopyOnly = true });
-        Assert.Equal([new Checkpoint(7)], await application.RecoverAsync("projection"));
         await DeleteAsync(system, Main, "shortened", 1);
         await DeleteAsync(system, Main, "emptied", 2);
         _sql.Execute(Main, "DELETE FROM snapshot WHERE persistence_id = 'forgotten'");
@@ -237,6 +238,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
             "3 entities have events or snapshots that the source deleted",
             () => JournalImport.RunAsync(system, [Sources[0]], new() { AllowRevivedEvents = true }));
         Assert.Equal(3, (await JournalImport.RunAsync(system, [Sources[0]], new() { AllowStaleData = true })).Stale);
+        Assert.Equal([new Checkpoint(7)], await application.RecoverAsync("projection"));
     }
 
     [Fact]
@@ -254,7 +256,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
         await AssertFailsAsync(
             "'lagging' over: at offset 1 it has not read event 1 of 'audit'",
             () => JournalImport.RunAsync(system, [WithProjection(first, "lagging")]));
-        Assert.Equal([new Checkpoint(2)], await application.RecoverAsync("current"));
+        Assert.Equal(1, await _server.HighestAsync("current"));
 
         var report = await JournalImport.RunAsync(
             system, [WithProjection(first, "lagging", static entity => entity != "audit")]);

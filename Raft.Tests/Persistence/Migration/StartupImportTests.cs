@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
+using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Remote.Hosting;
@@ -76,6 +77,41 @@ public sealed class StartupImportTests : IDisposable
         Assert.False(hasStarted);
     }
 
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Import_in_Production_fails_before_init_and_succeeds_after_an_init_in_rescue_mode()
+    {
+        var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }").WithFallback(_sql.Config);
+        using (var old = ActorSystem.Create("old", config))
+        {
+            await WriteAsync(old, Main, ["ann"], 1, "ann");
+        }
+
+        using (var early = BuildWith("Raft:AutoInit", "false", TimeSpan.FromSeconds(5)))
+        {
+            var failure = await Assert.ThrowsAsync<RaftPersistenceException>(() => early.StartAsync());
+            Assert.Contains("raftctl init", failure.Message, StringComparison.Ordinal);
+        }
+
+        using (var rescue = BuildWith("Raft:Rescue", "true", EntityGroup.WaitTimeout))
+        {
+            await rescue.StartAsync();
+            await rescue.Services.GetRequiredService<RaftRuntime>().InitializeAsync();
+            await rescue.StopAsync();
+        }
+
+        using var host = BuildWith("Raft:AutoInit", "false", EntityGroup.WaitTimeout);
+        await host.StartAsync();
+        Assert.Equal(2, await CountAsync(host, "ann"));
+        await host.StopAsync();
+
+        IHost BuildWith(string key, string value, TimeSpan timeout) => Build(
+            services => AddRaft(services),
+            akka => akka.WithActors(async (system, _) =>
+                await JournalImport.RunAsync(system, [ImportSource.Sql(JournalOf(Main), null)], new() { Timeout = timeout })),
+            (key, value));
+    }
+
     private static void Import(AkkaConfigurationBuilder akka) =>
         akka.WithActors(static async (system, _) => await JournalImport.RunAsync(system, Sources));
 
@@ -97,10 +133,13 @@ public sealed class StartupImportTests : IDisposable
             """)
         .AddPersistence());
 
-    private IHost Build(Action<IServiceCollection> addServices, Action<AkkaConfigurationBuilder> beforeSharding)
+    private IHost Build(
+        Action<IServiceCollection> addServices, Action<AkkaConfigurationBuilder> beforeSharding,
+        (string Key, string Value)? setting = null)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration["Raft:AutoInit"] = "true";
+        var (key, value) = setting ?? ("Raft:AutoInit", "true");
+        builder.Configuration[key] = value;
         addServices(builder.Services);
         builder.Services.AddAkka("shop", akka =>
         {

@@ -44,6 +44,7 @@ internal sealed class EntityClient
         Name = $"'{settings.Group}'";
         Metrics = new EntityMetrics(settings.Group);
         Changes = new ChangeSignal(servers, ProbeAsync, 5 * settings.ResendAfter);
+        ImportGate = new ImportGate(this);
         _client = client;
         _clock = clock;
         _ownServer = ownServer;
@@ -57,6 +58,8 @@ internal sealed class EntityClient
     public EntityMetrics Metrics { get; }
 
     public ChangeSignal Changes { get; }
+
+    public ImportGate ImportGate { get; }
 
     public RaftClient Client => _client;
 

@@ -29,7 +29,7 @@ internal sealed class BackupInspector(string? onlyEntity)
         {
             switch (TransferFormat.Read(ref reader))
             {
-                case EntityHead head when onlyEntity is null || head.Name == onlyEntity:
+                case EntityHead head when head.Name != ImportMarker.Entity && (onlyEntity is null || head.Name == onlyEntity):
                     _names[head.Id] = head.Name;
                     views.Add(new EntityInfo(head.Name, head.Highest, head.DeletedTo));
                     break;

@@ -16,7 +16,8 @@ internal sealed class GroupInspector(EntityClient group) : IEntityInspector
     {
         var position = cursor ?? 0;
         var page = await ReadAsync<EntityPage>(new ReadEntities(position, PageBytes), cancellationToken).ConfigureAwait(false);
-        var found = page.Entities.Index().Where(entity => filter.Includes(entity.Item)).Take(limit).ToList();
+        var found = page.Entities.Index()
+            .Where(entity => entity.Item != ImportMarker.Entity && filter.Includes(entity.Item)).Take(limit).ToList();
         var entities = await Task.WhenAll(found.Select(entity => DescribeAsync(entity.Item))).ConfigureAwait(false);
         var next = position + (found.Count == limit ? found[^1].Index + 1 : page.Entities.Length);
         return new(entities, next < page.Total ? next : null);

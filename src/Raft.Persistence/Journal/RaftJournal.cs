@@ -127,7 +127,8 @@ internal sealed class RaftJournal : WriteJournalBase
         var read = new ReadHistory(
             replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _group.Settings.PageBytes);
         var load = _group.Loaded.Take(replay.PersistentActor);
-        var (page, epoch) = await _group.ReadWithEpochAsync<HistoryPage>(read).ConfigureAwait(false);
+        var (page, epoch) = await _group.ImportGate.ReadAsync(read.Entity, () => _group.ReadWithEpochAsync<HistoryPage>(read))
+            .ConfigureAwait(false);
         if (load is not null && load.Epoch != epoch)
         {
             throw RewoundDuringRecovery(read);

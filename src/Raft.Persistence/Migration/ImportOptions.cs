@@ -33,6 +33,7 @@ public sealed record ImportOptions
     /// Whether to allow an import into a group that had data before its first import; false by default. Such a group keeps
     /// its own offsets, so a query cannot distinguish them from the source's. A projection that still uses an offset of the
     /// source then silently skips or repeats events. It also allows a run to copy events after the application has written.
+    /// Stop the group's entities first: an import into a group with data does not stop a process that already runs some.
     /// </summary>
     public bool AllowOverlappingOffsets { get; init; }
 

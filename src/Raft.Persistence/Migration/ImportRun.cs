@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence.Query;
 using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
@@ -51,6 +52,7 @@ internal sealed class ImportRun
                 ImportPhase.MovingProjections,
                 _sources.Sum(static source => source.Settings.Projections.Count),
                 async () => end = await MoveProjectionsAsync().ConfigureAwait(false)).ConfigureAwait(false);
+            await ApplyAsync(ImportMarker.Finish).ConfigureAwait(false);
         }
 
         var report = new ImportReport(
@@ -74,9 +76,64 @@ internal sealed class ImportRun
     private static bool ShareSnapshots(OpenSource left, OpenSource right) =>
         left.Reader.SnapshotStore is { } store && store == right.Reader.SnapshotStore;
 
-    private async Task ListAsync()
+    private async Task OpenSourcesAsync()
     {
         // List before any plugin starts: auto-initialize would create empty tables in a database that was named by mistake.
+        foreach (var source in _sources)
+        {
+            if (!await source.Entities.AnyAsync(_cancellationToken).ConfigureAwait(false))
+            {
+                throw new RaftPersistenceException(
+                    $"The source {source.Reader.Name} has no entities, so the application would start without its data. Nothing "
+                    + $"was copied. Check that it names the right database, and its {nameof(ImportSource)}.Where. If it is "
+                    + "meant to be empty, leave it out of the import.");
+            }
+        }
+
+        foreach (var source in _sources)
+        {
+            source.Range = await source.Reader.StartAsync(_cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Prepares the target. If this is its first import, its entities cannot recover until one has finished.</summary>
+    private async Task BeginAsync()
+    {
+        var before = await ImportedOffsets.StartRangeAsync(
+            _target, [.. _sources.Select(static source => source.Range)], _options, _cancellationToken).ConfigureAwait(false);
+
+        // An import of 0.4.0 has left no marker, but a higher range or, if the group had data before, its copies.
+        var isFirst = before.Entities == 0
+            || (ImportRange.Of(before.LastPosition) == 0 && !await HasCopiesAsync().ConfigureAwait(false));
+        if (isFirst)
+        {
+            await ApplyAsync(ImportMarker.Begin).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<bool> HasCopiesAsync()
+    {
+        var entities = _sources.ToAsyncEnumerable().SelectMany(static source => source.Entities);
+        await foreach (var entity in entities.WithCancellation(_cancellationToken).ConfigureAwait(false))
+        {
+            // Importing zero events changes nothing, but distinguishes copies from the entity's own writes.
+            if (await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false)
+                is EntityState { Highest: > 0 } or EntityState { Revision: > 0 } or WrittenSinceImport { ImportedTo: > 0 })
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private Task<EntityResult> ApplyAsync(ImportEvents import) =>
+        _target.ApplyAsync<EntityResult>(import, null, _cancellationToken);
+
+    private async Task ListAsync()
+    {
+        await OpenSourcesAsync().ConfigureAwait(false);
+        await BeginAsync().ConfigureAwait(false);
         foreach (var source in _sources)
         {
             var before = _tracker.Done;
@@ -85,21 +142,7 @@ internal sealed class ImportRun
                 _tracker.AddDone();
             }
 
-            var count = _tracker.Done - before;
-            if (count == 0)
-            {
-                throw new RaftPersistenceException(
-                    $"The source {source.Reader.Name} has no entities, so the application would start without its data. Nothing "
-                    + $"was copied. Check that it names the right database, and its {nameof(ImportSource)}.Where. If it is "
-                    + "meant to be empty, leave it out of the import.");
-            }
-
-            _logger.Info("Import found {Count} entities in {Source}", count, source.Reader.Name);
-        }
-
-        foreach (var source in _sources)
-        {
-            source.Range = await source.Reader.StartAsync(_cancellationToken).ConfigureAwait(false);
+            _logger.Info("Import found {Count} entities in {Source}", _tracker.Done - before, source.Reader.Name);
         }
 
         var duplicates = new EntitySample();
@@ -134,8 +177,6 @@ internal sealed class ImportRun
 
     private async Task CopyAsync()
     {
-        await ImportedOffsets.StartRangeAsync(
-            _target, [.. _sources.Select(static source => source.Range)], _options, _cancellationToken).ConfigureAwait(false);
         var mayAppend = new Lazy<Task<bool>>(() => ImportedOffsets.MayAppendAsync(_target, _options, _cancellationToken));
         await ForEachOwnedAsync(async (source, entity, stop) =>
         {

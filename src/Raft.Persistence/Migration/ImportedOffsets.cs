@@ -10,9 +10,9 @@ internal static class ImportedOffsets
 
     /// <summary>
     /// Sets the starting offset of an empty target group to the start of the next <see cref="ImportRange"/>, so that its
-    /// offsets never overlap those of a source.
+    /// offsets never overlap those of a source. Returns the group's statistics from before that.
     /// </summary>
-    public static async Task StartRangeAsync(
+    public static async Task<EntityStatistics> StartRangeAsync(
         EntityClient target, long[] sourceRanges, ImportOptions options, CancellationToken cancellationToken)
     {
         // The servers may be starting together with this process.
@@ -34,6 +34,8 @@ internal static class ImportedOffsets
                 + "could not distinguish from the source's offsets. Import into new servers, before any persistent actor starts. "
                 + $"Or set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection yourself.");
         }
+
+        return statistics;
     }
 
     /// <summary>

@@ -35,6 +35,8 @@ public static class JournalImport
     /// The call can be repeated after any failure, and can run in several processes at once; a run copies only what is
     /// missing. It never modifies the sources' data, or an entity that has already written to the target. Each run reads the
     /// sources again, and scans the events that were written since the import. It moves a projection only once.
+    /// <para>From the start of a group's first import until a run without <see cref="ImportOptions.CopyOnly"/> succeeds, the
+    /// recovery of its entities fails.</para>
     /// <para>After an import, the target's offsets start at a multiple of 10^15, and its queries reject every offset of the
     /// sources.</para>
     /// </remarks>

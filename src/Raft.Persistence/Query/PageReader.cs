@@ -82,7 +82,7 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
             var read = new ReadEntities(after, _pageBytes);
             var page = await ReadAsync<EntityPage>(read, cancellationToken).ConfigureAwait(false);
             to = isLive ? to : Math.Min(to, page.Total);
-            yield return page.Entities[..(int)Math.Min(page.Entities.Length, to - after)];
+            yield return page.Entities[..(int)Math.Min(page.Entities.Length, to - after)].Remove(ImportMarker.Entity);
 
             after += page.Entities.Length;
             if (isLive && after >= page.Total)

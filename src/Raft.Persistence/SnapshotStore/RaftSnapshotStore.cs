@@ -141,7 +141,8 @@ internal sealed class RaftSnapshotStore : UntypedActor
         async Task<object> LoadAndRecordAsync()
         {
             var entity = load.PersistenceId;
-            var (stored, epoch) = await new SnapshotClient(_group).LoadWithEpochAsync(entity, range).ConfigureAwait(false);
+            var (stored, epoch) = await _group.ImportGate
+                .ReadAsync(entity, () => new SnapshotClient(_group).LoadWithEpochAsync(entity, range)).ConfigureAwait(false);
             var snapshot = stored is var (header, bytes) ? Deserialize(entity, header, bytes) : null;
             var newer = range with { MinNumber = (snapshot?.Metadata.SequenceNr + 1) ?? range.MinNumber };
             _group.Loaded.Record(actor, new SnapshotLoad(new FindSnapshot(entity, newer), epoch));
