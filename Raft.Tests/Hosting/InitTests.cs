@@ -138,6 +138,50 @@ public sealed class InitTests : IDisposable
         await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync($"{url}/orders"));
     }
 
+    [Theory]
+    [InlineData("Shop:Discount", true)]
+    [InlineData("shop", true)]
+    [InlineData("Shop:Disc", false)]
+    public async Task Restored_application_stays_unready_if_its_middleware_has_missed_a_shared_setting(string read, bool isHeld)
+    {
+        using var backup = new MemoryStream();
+        await using (var lost = Build("AutoInit=true", $"Storage:Directory={_directory["lost"]}"))
+        {
+            await lost.StartAsync();
+            await RuntimeOf(lost).GetDictionary<string, string>("settings").SetAsync("Shop:Discount", "20");
+            await RuntimeOf(lost).Backups.WriteAsync(backup);
+        }
+
+        await using var app = Build($"Storage:Directory={_directory["new"]}");
+        using var stopping = new CancellationTokenSource();
+        var starting = app.StartAsync(stopping.Token);
+        await Poll.UntilAsync(() => app.Urls.ToArray() is [var bound] && !bound.EndsWith(":0", StringComparison.Ordinal));
+
+        backup.Position = 0;
+        await RuntimeOf(app).Backups.RestoreAsync(backup);
+
+        await Poll.UntilAsync(async () => starting.IsCompleted || (await app.GetAsync("/raft/health/ready")).Body.ToJsonString()
+            .Contains("has missed a shared setting", StringComparison.Ordinal));
+        Assert.Equal(isHeld ? 503 : 200, (await app.GetAsync("/orders")).Status);
+        await stopping.CancelAsync();
+        Assert.Equal(isHeld, await Record.ExceptionAsync(() => starting) is OperationCanceledException);
+
+        WebApplication Build(params string[] settings)
+        {
+            var builder = CreateBuilder("Production", settings);
+            builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
+            var built = builder.Build();
+            built.Use(next =>
+            {
+                _ = built.Configuration.GetSection(read).Exists();
+                return next;
+            });
+            built.MapRaft(operate: "all");
+            built.MapGet("/orders", static () => "{}");
+            return built;
+        }
+    }
+
     [Fact]
     public async Task Server_with_a_replaced_disk_waits_for_its_shared_settings_although_the_rollouts_setting_is_on()
     {

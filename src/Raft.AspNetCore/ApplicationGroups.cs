@@ -51,7 +51,8 @@ internal sealed class ApplicationGroups
     }
 
     private Served Current => _started.IsCancellationRequested ? _served
-        : _services.GetService<RaftRuntime>() is { } runtime && ProcessHealth.Of(runtime.ActorSystem).IsStartHeld ? _servedEarly
+        : _services.GetService<RaftRuntime>() is { } runtime && ProcessHealth.Of(runtime.ActorSystem).HeldStart is not null
+            ? _servedEarly
         : throw Starting();
 
     private ImmutableArray<Group> All => Current.Groups.Value;

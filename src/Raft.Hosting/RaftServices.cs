@@ -96,6 +96,7 @@ internal static class RaftServices
                 await RaftHealthCheck.FindPendingBootstrapAsync(provider.GetRequiredService<RaftRuntime>(), group, stopping)
                     is not null,
             stopping => provider.GetRequiredService<HeldStart>().AdmitOperatorAsync(group, stopping),
+            stopping => provider.GetRequiredService<HeldStart>().RequireCurrentSettingsAsync(stopping),
             (copy, stopping) => changed(provider, copy, stopping),
             provider,
             provider.GetRequiredService<ILogger<DictionaryWatchService>>()));

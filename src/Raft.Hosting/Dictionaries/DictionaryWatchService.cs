@@ -14,13 +14,14 @@ namespace Raft.Hosting.Dictionaries;
 /// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
 /// <param name="isInFirstRollout">Returns whether <c>raft.ready-before-bootstrap</c> excuses the group for now.</param>
 /// <param name="admitOperator">Lets an operator reach the process if the group waits for one.</param>
+/// <param name="mayStart">Completes when the application may start with what the callback has been given.</param>
 /// <param name="onChanged">The callback.</param>
 /// <param name="services">The host's container, which the callback uses.</param>
 /// <param name="logger">The logger.</param>
 internal sealed partial class DictionaryWatchService(
     RaftClient client, string name, bool delaysStart, Func<CancellationToken, Task<bool>> isInFirstRollout,
-    Func<CancellationToken, Task> admitOperator, Func<KeyValueCopy, CancellationToken, Task> onChanged,
-    IServiceProvider services, ILogger logger)
+    Func<CancellationToken, Task> admitOperator, Func<CancellationToken, Task> mayStart,
+    Func<KeyValueCopy, CancellationToken, Task> onChanged, IServiceProvider services, ILogger logger)
     : BackgroundService, IHostedLifecycleService
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
@@ -50,6 +51,11 @@ internal sealed partial class DictionaryWatchService(
 
             await Task.WhenAny(_firstNotification.Task, Task.Delay(RolloutPollInterval, cancellationToken)).ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
+        }
+
+        if (delaysStart)
+        {
+            await mayStart(cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -13,11 +14,35 @@ namespace Raft.Hosting.Dictionaries;
 internal sealed partial class ReplicatedConfigurationProvider : ConfigurationProvider, IConfigurationSource
 {
     private volatile bool _isLoaded;
+    private volatile ConcurrentDictionary<string, bool>? _readEarly;
 
     /// <summary>Whether the dictionary has been read.</summary>
     public bool IsLoaded => _isLoaded;
 
     public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
+
+    /// <summary>Records from now on which settings and sections are asked for before the dictionary has been read.</summary>
+    public void RecordEarlyReads() => _readEarly = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Returns a setting of the dictionary that a recorded read has missed; null if there is none.</summary>
+    public string? FindMissedSetting()
+    {
+        var paths = _readEarly?.Keys.Select(static path => path + ConfigurationPath.KeyDelimiter).ToArray() ?? [];
+        return Data.Keys.FirstOrDefault(key =>
+            paths.Any(path => (key + ConfigurationPath.KeyDelimiter).StartsWith(path, StringComparison.OrdinalIgnoreCase)));
+    }
+
+    public override bool TryGet(string key, out string? value)
+    {
+        Record(key);
+        return base.TryGet(key, out value);
+    }
+
+    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
+    {
+        Record(parentPath);
+        return base.GetChildKeys(earlierKeys, parentPath);
+    }
 
     /// <summary>Replaces all settings atomically, and notifies the change listeners.</summary>
     /// <exception cref="AggregateException">A listener threw an exception; all listeners were still notified.</exception>
@@ -38,6 +63,14 @@ internal sealed partial class ReplicatedConfigurationProvider : ConfigurationPro
         Data = data;
         _isLoaded = true;
         OnReload();
+    }
+
+    private void Record(string? path)
+    {
+        if (!_isLoaded && path is not null)
+        {
+            _readEarly?.TryAdd(path, true);
+        }
     }
 
     [LoggerMessage(LogLevel.Error, "Ignored the shared setting '{Key}', because another key differs only in case; remove one")]

@@ -8,9 +8,6 @@ internal sealed class ProcessHealth : IExtension
     public const string RescueReason =
         "the process is in rescue mode, so the application does not run; restart it without Raft:Rescue after the restore";
 
-    private const string HeldReason =
-        "the application has not started, because the group of its shared settings waits for 'raftctl init' or a restore";
-
     /// <summary>Recommendations for the process's settings. They are shown with a check, but never fail it.</summary>
     public ConcurrentDictionary<HealthCheckKind, string> Advice { get; } = new();
 
@@ -31,11 +28,11 @@ internal sealed class ProcessHealth : IExtension
     /// <summary>Whether the process runs without its application (<c>raft.rescue</c>). It is then not ready.</summary>
     public bool IsRescue { get; set; }
 
-    /// <summary>Whether only the web server has started so far. The process is then not ready.</summary>
-    public bool IsStartHeld { get; set; }
+    /// <summary>Why only the web server has started so far; otherwise null. The process is then not ready.</summary>
+    public string? HeldStart { get; set; }
 
     /// <summary>Why the web server runs without the application; null if it does not.</summary>
-    public string? WithoutApplication => IsRescue ? RescueReason : IsStartHeld ? HeldReason : null;
+    public string? WithoutApplication => IsRescue ? RescueReason : HeldStart;
 
     /// <summary>What the peers say of each group that this process's server finds new.</summary>
     public ConcurrentDictionary<string, GroupPast> Pasts { get; } = new();

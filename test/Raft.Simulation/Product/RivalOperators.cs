@@ -92,13 +92,13 @@ internal sealed class RivalOperators(StepRun run, Service service, BackupFile ba
         Cluster.Coverage.Count("restored beside other operators", service.Name);
     }
 
-    private Task InitAsync(RaftClient client, SeededRandom random) =>
+    private static Task<bool> InitAsync(RaftClient client, SeededRandom random) =>
         client.InitializeAsync(new() { Force = random.Chance(0.5) });
 
-    private Task CancelAsync(RaftClient client, SeededRandom random) =>
+    private Task<bool> CancelAsync(RaftClient client, SeededRandom random) =>
         new GroupBackup(Cluster.World.System, service.Name, () => client).CancelRestoreAsync(default);
 
-    private static Task TransferAsync(RaftClient client, SeededRandom random) =>
+    private static Task<IRaftReply> TransferAsync(RaftClient client, SeededRandom random) =>
         client.RequestAsync<IRaftReply>(new TransferLeadership(default));
 
     /// <summary>A file behind a slow link.</summary>

@@ -171,7 +171,7 @@ public sealed class RestorePhaseTests
 
         public SavedWrites Saved { get; private set; } = null!;
 
-        public Task StartAsync(TimeSpan syncTime, RestoreOptions? options = null)
+        public Task<BackupManifest> StartAsync(TimeSpan syncTime, RestoreOptions? options = null)
         {
             Saved = new SavedWrites(service, rewind: null) { SyncTime = syncTime };
             var group = new GroupBackup(Cluster.World.System, service.Name, () => Client) { Replaced = Saved };
