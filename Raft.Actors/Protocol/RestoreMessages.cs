@@ -71,6 +71,13 @@ internal sealed record CompleteRestore(long RestoreId) : RestoreRequest
     /// if it has appended a write since. The log entry does not have it.
     /// </summary>
     internal SavedIndex? Saved { get; init; }
+
+    /// <summary>
+    /// Whether the sender does not say if it has saved the state, or when. The leader refuses the request if it has appended a
+    /// write since the upload began.
+    /// </summary>
+    // COMPAT(0.4.0): its processes save the state after the upload, without a pause.
+    internal bool IsUnpaused { get; init; }
 }
 
 /// <summary>

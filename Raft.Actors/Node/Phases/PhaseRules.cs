@@ -43,13 +43,13 @@ internal static class PhaseRules
         "a restore has paused the writes, while it saves the state that it replaces. Wait for it, or end it with 'raftctl backup "
         + "cancel-restore'";
 
+    public const string IsBeingFilled =
+        "a backup is being restored into the group, which serves once that has ended. If the restore was interrupted, run it "
+        + "again, or run 'raftctl backup cancel-restore'";
+
     private const string NoLongerWaits =
         "the group no longer waits, because another restore or 'raftctl init' has opened it meanwhile, and its new writes "
         + "would be lost. See 'raftctl status'";
-
-    private const string IsBeingFilled =
-        "a backup is being restored into the group, which serves once that has ended. If the restore was abandoned, run "
-        + "'raftctl backup cancel-restore' first";
 
     /// <summary>Returns why a phase does not allow an action; null if it does.</summary>
     public static string? FindRefusal(GroupPhase phase, GroupAction action) => (phase, action) switch
@@ -80,5 +80,6 @@ internal static class PhaseRules
     /// <param name="lastWrite">The leader's term, and the index of its last entry that may have changed the state.</param>
     public static bool MayComplete(GroupPhase phase, CompleteRestore request, SavedIndex lastWrite) =>
         FindRefusal(phase, request.IsForWaitingGroup ? GroupAction.Fill : GroupAction.Replace) is null
-        && (request.Saved is not { } saved || saved.Covers(lastWrite));
+        && (request.Saved is not { } saved || saved.Covers(lastWrite))
+        && (!request.IsUnpaused || request.IsForWaitingGroup || lastWrite.Index < request.RestoreId);
 }

@@ -32,7 +32,11 @@ internal static class RestoreFormat
     {
         // COMPAT(0.4.0): its leader would ignore the saved index, but refuses this flag in a group that serves.
         WriteStep(ref writer, message with { IsForWaitingGroup = message.IsForWaitingGroup || message.Saved is not null });
-        writer.Bool(message.Saved is not null);
+        if (!message.IsUnpaused)
+        {
+            writer.Bool(message.Saved is not null);
+        }
+
         if (message.Saved is { } saved)
         {
             writer.Index(saved.Term);
@@ -43,7 +47,12 @@ internal static class RestoreFormat
     public static CompleteRestore ReadComplete(ref WireReader reader)
     {
         var step = ReadStep(ref reader);
-        return reader.Remaining > 0 && reader.Bool()
+        if (reader.Remaining == 0)
+        {
+            return step with { IsUnpaused = true };
+        }
+
+        return reader.Bool()
             ? step with { IsForWaitingGroup = false, Saved = new SavedIndex(reader.Index(), reader.Index()) }
             : step;
     }

@@ -170,8 +170,10 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
 
         if (!step.IsChecked)
         {
+            // COMPAT(0.4.0): the last sentence.
             return new RestoreRefused(
-                "the upload was incomplete when completion was requested, or the group had changed since it was checked",
+                "the upload was incomplete when completion was requested, or the group had changed since it was checked. A "
+                + "process of RaftAkka 0.4.0 cannot pause the writes, so restore through an upgraded one",
                 RaftOutcome.NotDone);
         }
 

@@ -27,6 +27,10 @@ internal static class HealthRules
     /// <summary>Says why a new group does not serve yet, with what its archiver has found if that is known.</summary>
     public static string ExplainWait(RaftStatus status) => status switch
     {
+        { Restore: not null } => PhaseRules.IsBeingFilled,
+        { Archive: { NotArchived: null, HasPredecessor: not false, Problem: { } problem }, NewGroup.IsMissing: true } =>
+            $"server {status.ServerId} has run the group before, so its data is missing: check "
+            + $"{status.NewGroup.Directory ?? "its database"}. Meanwhile, {problem}",
         { Archive: { NotArchived: null, HasPredecessor: not false, Problem: { } problem } } =>
             status.NewGroup?.Directory is { } path ? $"{problem}. The directory of {status.ServerId} is {path}" : problem,
         { NewGroup: { NeedsInit: true } waiting } => waiting.Describe(status.ServerId),

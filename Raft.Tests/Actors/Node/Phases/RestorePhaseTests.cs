@@ -95,6 +95,31 @@ public sealed class RestorePhaseTests
             await restoring;
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Last_step_of_the_previous_release_fails_after_a_write(bool isWritten) => RunRestore("ledger", async restore =>
+    {
+        var admin = restore.Service.Admin;
+        await RecoveryActions.CloseAsync(restore.Service);
+        var restoring = restore.StartAsync(syncTime: TimeSpan.FromSeconds(15));
+        await restore.UntilPausedAsync();
+        restore.Cluster.World.System.Stop(restore.Client.Actor);
+        await restore.Cluster.DelayAsync(ChangePhase.PauseTimeout);
+        if (isWritten)
+        {
+            await admin.ApplyAsync("tick", Moment);
+        }
+
+        // That release writes only the id and the flags.
+        var upload = (await admin.RequestAsync<RaftStatus>(new GetStatus())).Restore!;
+        var step = Shorten(new CompleteRestore(upload.RestoreId), static bytes => bytes[..^1]);
+        var failure = await Record.ExceptionAsync(() => admin.RequestAsync<SnapshotRestored>(step));
+
+        Assert.Equal(isWritten ? true : null, failure?.Message.Contains("through an upgraded one", StringComparison.Ordinal));
+        await Assert.ThrowsAsync<BackupException>(() => restoring);
+    });
+
     [Fact]
     public void Init_is_refused_during_a_restore_until_that_is_cancelled() => RunRestore("ledger", async restore =>
     {
@@ -112,8 +137,8 @@ public sealed class RestorePhaseTests
             () => client.RequestAsync<ConfigurationInfo>(new ChangePhase(waiting.Identity), Moment));
 
         Assert.All(
-            [checkedFirst, atLeader],
-            static refused => Assert.Contains("run 'raftctl backup cancel-restore'", refused.Message, StringComparison.Ordinal));
+            [checkedFirst.Message, atLeader.Message, (await service.Deployment.SurveyAsync(N1)).Problem],
+            static reason => Assert.Contains("run 'raftctl backup cancel-restore'", reason, StringComparison.Ordinal));
         await new GroupBackup(cluster.World.System, service.Name, () => client).CancelRestoreAsync(default);
         await cluster.DelayAsync(Moment);
         Assert.True(await client.InitializeAsync());
@@ -136,13 +161,18 @@ public sealed class RestorePhaseTests
     [Fact]
     public void Last_step_with_a_saved_index_is_one_that_the_previous_release_refuses()
     {
-        var writer = new WireWriter(32);
-        RestoreFormat.Write(ref writer, new CompleteRestore(7) { Saved = new(2, 9) });
-
         // That release reads only the id and the flags.
-        var reader = new WireReader(writer.ToArray().AsMemory(0, 2));
+        var step = Shorten(new CompleteRestore(7) { Saved = new(2, 9) }, static bytes => bytes[..2]);
 
-        Assert.True(RestoreFormat.ReadComplete(ref reader).IsForWaitingGroup);
+        Assert.True(step.IsForWaitingGroup);
+    }
+
+    private static CompleteRestore Shorten(CompleteRestore step, Func<byte[], byte[]> cut)
+    {
+        var writer = new WireWriter(32);
+        RestoreFormat.Write(ref writer, step);
+        var reader = new WireReader(cut(writer.ToArray()));
+        return RestoreFormat.ReadComplete(ref reader);
     }
 
     private static void RunRestore(string feature, Func<Restore, Task> script, int? firstLevel = null) => Run(
