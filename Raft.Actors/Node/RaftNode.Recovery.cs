@@ -23,7 +23,7 @@ internal sealed partial class RaftNode
     /// <summary>Lets the process's other groups know of this one, which then waits if its directory goes missing.</summary>
     private void RememberGroup()
     {
-        if (!_state.Configuration.IsEmpty && _state.Init.TryRemember() is { } failure)
+        if (!_state.Configuration.IsEmpty && _state.Init.TryRemember(_state.Configuration.IsWaiting) is { } failure)
         {
             _output.Logger.Warning(
                 "{Server} failed to record its group in the directories of the other groups, and tries again at its next start: "

@@ -15,8 +15,9 @@ internal interface IGroupList
 }
 
 /// <summary>
-/// The file <c>groups</c> in a server's directory, with one name in each line. Every group's directory has a copy, so the list
-/// lasts exactly as long as the data that would let a missing group pass for an added one.
+/// The file <c>groups</c> in a server's directory, with one name in each line, and a line <c>NAME/served</c> for each group that
+/// has stopped waiting. Every group's directory has a copy, so the list lasts exactly as long as the data that would let a
+/// missing group pass for an added one.
 /// </summary>
 internal sealed class GroupList(string directory) : IGroupList
 {

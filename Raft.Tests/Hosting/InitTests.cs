@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Actors.Storage.Files;
 using Raft.Hosting;
+using Raft.Hosting.Health;
 using Raft.Tests.AspNetCore;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -218,16 +219,38 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public async Task Group_whose_folder_is_missing_is_not_ready_although_the_rollouts_setting_is_on()
+    public async Task Group_that_has_only_waited_is_not_missing_after_a_restart()
+    {
+        await RunAsync(["first", "second"], static runtime => WaitsAsync(runtime, "second"));
+
+        await using var app = await StartAsync("Production", ["first", "second"], "ReadyBeforeBootstrap=true");
+
+        Assert.True(await WaitsAsync(RuntimeOf(app), "second"));
+        await Poll.UntilAsync(async () => (await app.GetAsync("/raft/groups/second/health/ready")).Status == 200);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Group_whose_folder_is_missing_is_not_ready_although_the_rollouts_setting_is_on(bool isRestarted)
     {
         await RunAsync(["first", "second"], static runtime => runtime.InitializeAsync(Forced));
         Directory.Delete(_directory["second"], recursive: true);
+        if (isRestarted)
+        {
+            await RunAsync(["first", "second"], static runtime => WaitsAsync(runtime, "second"));
+        }
 
         await using var app = await StartAsync("Production", ["first", "second"], "ReadyBeforeBootstrap=true");
 
         Assert.True(await WaitsAsync(RuntimeOf(app), "second"));
         Assert.False(await WaitsAsync(RuntimeOf(app), "first"));
         Assert.Equal(503, (await app.GetAsync("/raft/groups/second/health/ready")).Status);
+
+        // An archive must not hide that the folder may only need mounting.
+        var status = await RuntimeOf(app).GetClient("second").RequestAsync<RaftStatus>(new GetStatus());
+        var archived = status with { Archive = new ArchiveStatus { HasPredecessor = true, Problem = "restore the archive" } };
+        Assert.Matches("its data is missing.*restore the archive", HealthRules.ExplainWait(archived));
     }
 
     [Fact]

@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Phases;
 internal sealed class InitRule(string group, bool isAutomatic, KnownGroups known)
 {
     private volatile Found _found;
-    private bool _isRemembered;
+    private Found _remembered;
 
     private enum Found
     {
@@ -55,23 +55,24 @@ internal sealed class InitRule(string group, bool isAutomatic, KnownGroups known
 
     public NewGroupStatus Status => new(NeedsInit != false, Directory, EphemeralKind)
     {
-        IsMissing = _found == Found.Nothing && known.HasRunBefore(group),
+        IsMissing = _found is Found.Nothing or Found.WaitingGroup && known.HasServedBefore(group),
         Sharers = Sharers,
     };
 
-    /// <summary>Records, once, that the group exists. Only its node calls this, before it applies anything.</summary>
+    /// <summary>Records that the group exists, and later that it serves. Only its node calls this, before it applies.</summary>
     /// <returns>Why that has failed; otherwise null.</returns>
-    public string? TryRemember()
+    public string? TryRemember(bool isWaiting)
     {
-        if (_isRemembered)
+        var found = isWaiting ? Found.WaitingGroup : Found.ServingGroup;
+        if (_remembered >= found)
         {
             return null;
         }
 
-        _isRemembered = true;
+        _remembered = found;
         try
         {
-            known.Remember(group);
+            known.Remember(group, hasServed: !isWaiting);
             return null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -40,16 +40,20 @@ internal sealed class KnownGroups
         }
     }
 
+    /// <summary>Returns whether a group had stopped waiting in an earlier process, so that it may have had data.</summary>
+    public bool HasServedBefore(string group) => HasRunBefore(ServedLine(group));
+
     /// <summary>Records in the directory of every running group that a group exists. A name is never forgotten.</summary>
     /// <exception cref="IOException">A list cannot be written.</exception>
-    public void Remember(string group)
+    public void Remember(string group, bool hasServed)
     {
         lock (_lock)
         {
-            _names.Add(group);
+            _names.UnionWith(hasServed ? [group, ServedLine(group)] : [group]);
 
             // A group that is alone needs no list, because it waits whenever its directory is missing.
-            foreach (var (name, running) in _names.Count > 1 ? _running.ToList() : [])
+            var isAlone = _names.IsSubsetOf([group, ServedLine(group)]);
+            foreach (var (name, running) in isAlone ? [] : _running.ToList())
             {
                 if (running is { List: { } list } && running.Listed < _names.Count)
                 {
@@ -59,4 +63,6 @@ internal sealed class KnownGroups
             }
         }
     }
+
+    private static string ServedLine(string group) => $"{group}/served";
 }

@@ -21,7 +21,7 @@ internal sealed class Neighbour
         var (node, _) = process.Connect(
             environment with { Settings = environment.Settings with { Group = "neighbour" } }, storage: storage);
         node.Init.OnRecovered(new Configuration([new Server(server, "akka.tcp://raft@neighbour:1")]));
-        node.Init.TryRemember();
+        node.Init.TryRemember(isWaiting: false);
     }
 
     private sealed class MemoryList : IGroupList
