@@ -35,8 +35,9 @@ public sealed class RecordedDepotTests
         var (written, recorded) = (await StoredSamples.OfDirectoryAsync(directory.Path), await StoredSamples.OfAsync(recording));
         Assert.Empty(written.Unclaimed);
 
-        // 0.3.0 has no record of the archive, and ignores that file.
+        // 0.3.0 has no record of the archive, and 0.4.0 no list of groups. They ignore those files.
         recorded.Versions.Add((StoredFormats.ArchiveRecord, StoredFormats.ArchiveRecord.Oldest));
+        recorded.Versions.Add((StoredFormats.GroupList, StoredFormats.GroupList.Oldest));
         Assert.Subset(recorded.Versions, written.Versions);
     }
 

@@ -117,6 +117,9 @@ internal sealed class StoredSamples
                 Assert.Throws<RaftConfigurationException>(new DataOrigin(folder, "") { CreationTimeOf = _ => "other" }.Check);
                 AddImplicit(StoredFormats.Origin);
                 break;
+            case GroupList.FileName:
+                AddImplicit(StoredFormats.GroupList);
+                break;
             case "database":
                 AddImplicit(StoredFormats.DatabaseMarker);
                 break;
