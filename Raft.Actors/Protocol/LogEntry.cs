@@ -13,7 +13,7 @@ internal enum EntryKind : byte
     /// <summary>A command for the state machine.</summary>
     Command = 1,
 
-    /// <summary>A barrier, which completes when all earlier entries have been applied. It changes no state.</summary>
+    /// <summary>A barrier, which completes when all earlier entries have been applied. It changes only the time.</summary>
     Barrier = 2,
 
     /// <summary>A configuration of the group, which takes effect as soon as it is appended (dissertation 4.1).</summary>
@@ -68,7 +68,8 @@ internal enum EntryKind : byte
 /// <param name="Kind">The kind of entry.</param>
 /// <param name="Data">The encoded payload, such as a command or a configuration; empty if the entry needs none.</param>
 /// <param name="Extensions">
-/// Opaque metadata that is replicated with a command (hashicorp/raft's <c>Log.Extensions</c>).
+/// Opaque metadata that is replicated with a command (hashicorp/raft's <c>Log.Extensions</c>). A barrier and the last step of a
+/// restore may have the voters' clocks there (<c>ClockFormat</c>).
 /// </param>
 /// <param name="Timestamp">
 /// The leader's <see cref="LogClock"/> time at the append, in milliseconds since the Unix epoch; 0 if no leader appended the

@@ -58,7 +58,7 @@ internal static class EntryRules
     private static string? GetDecodeError(LogEntry entry)
     {
         if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry or EntryKind.Witness or EntryKind.EraseResults)
-            && !IntegrityFormat.IsCheckEntry(entry))
+            && !IntegrityFormat.IsCheckEntry(entry) && !ClockFormat.IsIn(entry))
         {
             return null;
         }
@@ -70,6 +70,7 @@ internal static class EntryRules
                 EntryKind.SkipEntry => SkippedEntry.Of(entry),
                 EntryKind.Configuration => ConfigurationCodec.Decode(entry.Data),
                 EntryKind.EraseResults => SessionFormat.DecodeEraseResults(entry.Data),
+                EntryKind.Barrier or EntryKind.CompleteRestore => ClockFormat.Decode(entry),
                 _ => IntegrityFormat.Decode(entry),
             };
             return null;

@@ -159,6 +159,7 @@ internal sealed class StateMachineActor : UntypedActor, IWithTimers, IReplicaCon
             LastStop = _marks.Current.LastStop,
             Contract = IContractSource.Of(_state.Machine),
             LevelRule = _state.Machine as ILevelRule,
+            ObservesClocks = _state.Machine is IClockObserver,
         });
 
         _preparation.DeleteAbandonedTrial();

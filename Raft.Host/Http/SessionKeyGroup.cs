@@ -8,10 +8,10 @@ namespace Raft.Host.Http;
 internal sealed class SessionKeyGroup(RaftGateway gateway, HttpApiSettings settings, SessionQuota quota)
     : GatewayKeyGroup(gateway, settings)
 {
-    public override async Task<GatewayResponse> WriteAsync(HttpContext context, byte[] command, Deadline deadline)
+    public override async Task<GatewayResponse> WriteAsync(HttpContext context, Apply apply, Deadline deadline)
     {
         var session = SessionEndpoints.Read(context.Request.Headers);
-        var response = await ApplyAsync(context, new Apply(command) { Session = session }, deadline);
+        var response = await ApplyAsync(context, apply with { Session = session }, deadline);
         if (response is GatewayResponse.Completed && session is { } used)
         {
             quota.OnUsed(used.SessionId);

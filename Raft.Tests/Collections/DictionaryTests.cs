@@ -373,6 +373,44 @@ public sealed class DictionaryTests : IDisposable
         return builder.Build();
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(6)]
+    public async Task Copy_leaves_out_keys_that_expire_by_the_thousand_between_its_pages(int pagesUntilDeleted)
+    {
+        var logTime = 0L;
+        ((ITimedStateMachine)_machine).UseClock(() => new(logTime, logTime, GroupLevel.Newest));
+        string[] permanent = [.. Enumerable.Range(0, 1000).Select(static number => $"z{number}".PadRight(100))];
+        Commit([.. permanent.Select(static key => (key, (string?)"1"))]);
+        var reads = 0;
+        _intercept = request =>
+        {
+            // Each attempt finds a thousand new keys, which expire after its first page.
+            var query = request is Read read ? KeyValueQuery.Decode((byte[])read.Query) : default;
+            if (query is { Kind: KeyValueQueryKind.Page, After.IsEmpty: true })
+            {
+                reads = 0;
+                Apply(KeyValueTransaction.Encode(permanent.Select(key =>
+                    KeyValueCommand.Put(Encoding.UTF8.GetBytes($"d/a{key}"), default) with { TimeToLive = logTime + 5 })));
+            }
+            else if (query.Kind == KeyValueQueryKind.Page && ++reads == 1)
+            {
+                logTime += 10;
+            }
+
+            while (reads == pagesUntilDeleted && ((ITimedStateMachine)_machine).Next is { } next)
+            {
+                Apply((byte[])next.Command, logTime);
+            }
+
+            return null;
+        };
+
+        var all = await Open<string, string>().GetAllAsync(_timeout.Token);
+
+        Assert.Equal(permanent.Order(StringComparer.Ordinal), all.Value.Keys);
+    }
+
     private ReplicatedDictionary<TKey, TValue> Open<TKey, TValue>()
         where TKey : notnull
         where TValue : notnull => new(_client, "d");
@@ -393,10 +431,10 @@ public sealed class DictionaryTests : IDisposable
     /// <summary>
     /// Applies a command and then skips one index, as if a session entry or a new leader's no-op followed it.
     /// </summary>
-    private byte[] Apply(byte[] command)
+    private byte[] Apply(byte[] command, long logTime = 0)
     {
         _index += 2;
-        return (byte[])_machine.Apply(new Command(_index - 1, 1, command, null, default, 0))!;
+        return (byte[])_machine.Apply(new Command(_index - 1, 1, command, null, default, 0) { LogTime = logTime })!;
     }
 
     private object Respond(IRaftRequest request)

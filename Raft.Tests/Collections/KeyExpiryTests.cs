@@ -214,10 +214,9 @@ public sealed class KeyExpiryTests
     }
 
     [Fact]
-    public void Outage_of_running_servers_counts_only_for_as_long_as_an_election_may_take()
+    public void Outage_of_running_servers_counts_for_a_renewal_only_as_long_as_an_election_may_take()
     {
-        var group = new RaftTestGroup(3, static () => new KeyValueStateMachine());
-        group.Apply(Put(Key, TimeSpan.FromSeconds(20)));
+        var group = CreateGroupWithRenewedKey();
         group.Servers.ToList().ForEach(group.Isolate);
 
         group.Advance(TimeSpan.FromMinutes(1));
@@ -227,16 +226,23 @@ public sealed class KeyExpiryTests
     }
 
     [Fact]
-    public void Time_in_which_all_servers_are_down_does_not_count()
+    public void Time_in_which_all_servers_are_down_does_not_count_for_a_renewal()
     {
-        var group = new RaftTestGroup(3, static () => new KeyValueStateMachine());
-        group.Apply(Put(Key, TimeSpan.FromSeconds(20)));
+        var group = CreateGroupWithRenewedKey();
         group.Servers.ToList().ForEach(group.Kill);
 
         group.Advance(TimeSpan.FromMinutes(1));
         group.Servers.ToList().ForEach(group.Start);
 
         Assert.InRange(Get(group).TimeToLive!.Value, 15_000, 20_000);
+    }
+
+    private static RaftTestGroup CreateGroupWithRenewedKey()
+    {
+        var group = new RaftTestGroup(3, static () => new KeyValueStateMachine());
+        group.Apply(Put(Key, TimeSpan.FromSeconds(20)));
+        group.Apply(KeyValueCommandCodec.Encode(KeyValueCommand.Renew(Key, 20_000)));
+        return group;
     }
 
     private static byte[] Put(byte[] key, TimeSpan timeToLive) => KeyValueCommandCodec.Encode(

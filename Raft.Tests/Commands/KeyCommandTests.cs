@@ -230,9 +230,57 @@ public sealed class KeyCommandTests : IAsyncLifetime, IDisposable
         static IEnumerable<string> Summarize(string export) => Lines(export).Select(static line =>
         {
             var key = JsonNode.Parse(line)!;
-            key["ttlMs"] = (long?)key["ttlMs"] is > 3_000_000 and <= 3_600_000;
+            key["expiresAt"] = ((DateTime?)key["expiresAt"] - DateTime.UtcNow)?.TotalMinutes is > 50 and <= 61;
             return key.ToJsonString();
         }).Order(StringComparer.Ordinal);
+    }
+
+    [Fact]
+    public async Task Key_that_has_expired_returns_through_neither_an_import_nor_a_restore()
+    {
+        await StartAsync();
+        var codes = Runtime.GetDictionary<string, string>("codes");
+        await RunAsync("backup create", _directory["warm-up"]);
+        await codes.SetAsync("registration", "1", TimeSpan.FromHours(1));
+        await codes.SetAsync("code", "1", TimeSpan.FromSeconds(6));
+        await codes.TryRenewAsync("registration", TimeSpan.FromSeconds(6));
+        await RunAsync("backup create", _directory["backup"]);
+        await File.WriteAllTextAsync(_directory["keys"], await RunAsync("kv export --dictionary codes"));
+
+        // A deadline is a fraction of a second late, because it allows for the error of the clocks.
+        await codes.SetAsync("later", "1", TimeSpan.FromSeconds(7));
+        await Poll.UntilPassedAsync(async () => Assert.Empty((await codes.GetAllAsync()).Value));
+
+        Assert.Equal("1 written, 0 unchanged, 0 in conflict, 1 expired\n", await RunAsync("kv import", _directory["keys"]));
+        Assert.Equal(["registration"], (await codes.GetAllAsync()).Value.Keys);
+        var (_, exported, note) = await TryAsync("kv export --dictionary codes --backup", _directory["backup"]);
+        Assert.Contains("registration", Assert.Single(Lines(exported)), Ordinal);
+        Assert.EndsWith("left out: 1", note.Trim(), Ordinal);
+        Assert.Contains("keys that had expired: 1", await RunAsync("backup restore --yes", _directory["backup"]), Ordinal);
+        Assert.Null(await codes.GetAsync("code"));
+    }
+
+    [Fact]
+    public async Task Conditional_write_must_say_what_becomes_of_the_time()
+    {
+        await StartAsync();
+        var codes = Runtime.GetDictionary<string, string>("codes");
+        var version = await codes.SetAsync("a", "1", TimeSpan.FromHours(1));
+
+        var refused = await Assert.ThrowsAsync<RaftRequestException>(() => codes.TryUpdateAsync("a", "2", version));
+        Assert.Equal((RaftOutcome.NotDone, true), (refused.Outcome, refused.Message.Contains("keepTimeToLive", Ordinal)));
+        await Assert.ThrowsAsync<RaftRequestException>(() => codes.TryCommitAsync(change => change.Set("a", "2", version)));
+        await RefuseAsync("kv put a 2 --expect 1 --dictionary codes", "'keep' or 'permanent'");
+
+        Assert.True(await codes.TryUpdateAsync("a", "2", version, keepTimeToLive: true));
+        await RunAsync("kv put a 3 --expect 2 --ttl keep --dictionary codes");
+        var kept = (await codes.GetAsync("a"))!;
+        Assert.NotNull(kept.TimeToLive);
+
+        Assert.True(await codes.TryCommitAsync(change => change.Set("a", "4", kept.Version, keepTimeToLive: false)));
+        await RunAsync("kv put b 1 --ttl 3600 --dictionary codes");
+        await RunAsync("kv put b 2 --expect 1 --ttl permanent --dictionary codes");
+        Assert.Equal("a = 4\nb = 2\n", await RunAsync("kv list --dictionary codes"));
     }
 
     [Fact]
@@ -277,6 +325,8 @@ public sealed class KeyCommandTests : IAsyncLifetime, IDisposable
         await ImportAsync("line 2: the key 2 exists", Price(1, "1"), Price(2, "2"), Price(3, "3"), Price(3, "3"));
         await ImportAsync("line 2: the value is not a Decimal", Price(4, "4"), Price(5, "five"), Price(6, "6"));
         await ImportAsync("line 2 is not a key", Price(7, "7"), "{\"key\":\"8\",\"valeu\":\"8\"}");
+        await ImportAsync("no time zone", """{"dictionary":"prices","key":"8","value":"8","expiresAt":"2030-01-01T00:00:00"}""");
+        await ImportAsync("3,650 days", """{"dictionary":"prices","key":"8","value":"8","expiresAt":"2999-01-01T00:00:00Z"}""");
         await ImportAsync("line 1: ", $$"""{"dictionary":"codes","key":"a","value":"{{new string('x', 200_000)}}"}""");
         await File.WriteAllLinesAsync(_directory["keys"], [Price(2, "2"), Price(1, "1")]);
         Assert.StartsWith("1 written, 1 unchanged", await RunAsync("kv import --overwrite", _directory["keys"]), Ordinal);

@@ -215,7 +215,8 @@ public sealed class BackupClient
             plans.ForEach(static plan => plan.DeleteExpired());
         }
 
-        return manifest with { Groups = [.. plans.Select(static plan => plan.Group with { Replaced = plan.Replaced })] };
+        var restored = plans.Select(static plan => plan.Group with { Replaced = plan.Replaced, ExpiredKeys = plan.ExpiredKeys });
+        return manifest with { Groups = [.. restored] };
 
         async Task ForEachAsync(string activity, Func<GroupReplacement, Task> step)
         {

@@ -39,6 +39,10 @@ public sealed record BackupGroup(string Name, BackupPart Part)
     /// </summary>
     public ReplacedState? Replaced { get; init; }
 
+    /// <summary>In the result of a restore, the number of the backup's keys that are absent, because they had expired.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long ExpiredKeys { get; init; }
+
     /// <summary>The state machine's name: <c>raft.state-machine.name</c>, or else the name of its class.</summary>
     public string StateMachine { get; init; } = string.Empty;
 

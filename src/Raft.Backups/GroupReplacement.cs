@@ -32,6 +32,8 @@ internal sealed class GroupReplacement(BackupGroup group, GroupBackup target, Gr
 
     public ReplacedState? Replaced { get; private set; }
 
+    public long ExpiredKeys { get; private set; }
+
     /// <summary>Whether the last step has succeeded, or may have.</summary>
     public bool MayBeReplaced { get; private set; }
 
@@ -109,7 +111,9 @@ internal sealed class GroupReplacement(BackupGroup group, GroupBackup target, Gr
             MayBeReplaced = true;
             try
             {
-                await run.RenewDuringAsync(upload.CompleteAsync(group.IsForeign, sent), upload).ConfigureAwait(false);
+                var completing = upload.CompleteAsync(group.IsForeign, sent);
+                await run.RenewDuringAsync(completing, upload).ConfigureAwait(false);
+                ExpiredKeys = (await completing.ConfigureAwait(false)).ExpiredKeys;
                 return;
             }
             catch (RaftRequestException failed) when (failed.Failure is RestoreRefused)

@@ -39,8 +39,8 @@ public sealed class DictionaryTransaction<TKey, TValue>
     /// The version that the key must have, 0 if it must not exist, or <see langword="null"/> (the default) for no condition.
     /// </param>
     /// <param name="timeToLive">
-    /// How long the key lives from this write on, from 1 ms to 3,650 days; <see langword="null"/> (the default) makes it
-    /// permanent.
+    /// How long the key lives from this write on, from 1 ms to 3,650 days; <see langword="null"/> (the default) for a
+    /// permanent key. With <paramref name="ifVersion"/> and without a time, the transaction is refused if the key expires.
     /// </param>
     /// <returns>This transaction, for chaining.</returns>
     /// <exception cref="ArgumentException">
@@ -48,12 +48,21 @@ public sealed class DictionaryTransaction<TKey, TValue>
     /// </exception>
     public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long? ifVersion = null, TimeSpan? timeToLive = null)
     {
-        var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion));
-        Add(key, put with { TimeToLive = timeToLive is { } time ? KeyValueCommand.ToMilliseconds(time) : 0 });
-        _changed.Add((key, ifVersion));
-        _setKeys.Add(key);
-        return this;
+        var milliseconds = timeToLive is { } time ? KeyValueCommand.ToMilliseconds(time) : 0;
+        return AddPut(key, CreatePut(key, value, ifVersion) with { TimeToLive = milliseconds }, ifVersion);
     }
+
+    /// <summary>Adds a conditional write of a key that may expire to the transaction.</summary>
+    /// <param name="key">The key to set.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="ifVersion">The version that the key must have, or 0 to add a permanent key that must not exist.</param>
+    /// <param name="keepTimeToLive">
+    /// <see langword="true"/> to leave the key's expiry as it is; <see langword="false"/> to make the key permanent.
+    /// </param>
+    /// <returns>This transaction, for chaining.</returns>
+    /// <exception cref="ArgumentException">The transaction already contains the key, or already has 1,000 keys.</exception>
+    public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long ifVersion, bool keepTimeToLive) =>
+        AddPut(key, CreatePut(key, value, ifVersion).WithExpiryChoice(keepTimeToLive), ifVersion);
 
     /// <summary>Adds a removal to the transaction.</summary>
     /// <param name="key">The key to remove.</param>
@@ -78,7 +87,18 @@ public sealed class DictionaryTransaction<TKey, TValue>
     public DictionaryTransaction<TKey, TValue> Require(TKey key, long version) =>
         Add(key, KeyValueCommand.Check(_format.WriteKey(key), KeyValueCondition.Of(version)));
 
-    internal byte[] Encode() => KeyValueTransaction.Encode(_commands.Values);
+    internal Apply Encode() => PermanentPuts.CreateTransaction(_commands.Values);
+
+    private KeyValueCommand CreatePut(TKey key, TValue value, long? ifVersion) =>
+        KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion));
+
+    private DictionaryTransaction<TKey, TValue> AddPut(TKey key, KeyValueCommand put, long? ifVersion)
+    {
+        Add(key, put);
+        _changed.Add((key, ifVersion));
+        _setKeys.Add(key);
+        return this;
+    }
 
     private DictionaryTransaction<TKey, TValue> Add(TKey key, KeyValueCommand command)
     {

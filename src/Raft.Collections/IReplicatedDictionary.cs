@@ -19,10 +19,10 @@ namespace Raft.Collections;
 /// been applied. A cancelled write may also have been applied.</para>
 /// <para>A write or transaction that would increase the usage beyond the quota (see <see cref="SetQuotaAsync"/>) changes
 /// nothing, and throws a <see cref="RaftRequestException"/> with the failure <see cref="QuotaExceeded"/>.</para>
-/// <para>A write with a time to live makes the key expire, and a write without one makes it permanent. Only
-/// <c>AddOrUpdateAsync</c> and <c>IncrementAsync</c> keep a key's time. No wall clock affects it, and an outage of the group
-/// stops it, so a key may expire late, but never early (docs/guide/collections.md, Keys that expire). If the servers are
-/// only frozen, and the same leader goes on, all time counts.</para>
+/// <para>A write with a time to live makes the key expire, and an unconditional write without one makes it permanent. A
+/// conditional write to a key that expires must say what becomes of its time. <c>AddOrUpdateAsync</c> and <c>IncrementAsync</c>
+/// keep it. A time that a write has set also runs during an outage of the group, and one that a renewal has set does not
+/// (docs/guide/collections.md, Keys that expire).</para>
 /// <para>An expired key is absent for every read, condition and renewal, and does not count toward the quota. Once a linearizable
 /// read has found it gone, no later one finds it again, except after a restore or a forced recovery.</para>
 /// <para>A release may add a property to <typeparamref name="TValue"/>. The previous release still reads a value that has data in
@@ -101,7 +101,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <exception cref="ArgumentOutOfRangeException">The time to live is not positive, or is too long.</exception>
     Task<bool> TryAddAsync(TKey key, TValue value, TimeSpan timeToLive, CancellationToken cancellationToken = default);
 
-    /// <summary>Sets a key's value and makes it permanent, if it still has the expected version (compare-and-set).</summary>
+    /// <summary>Sets a permanent key's value, if it still has the expected version (compare-and-set).</summary>
     /// <param name="key">The key to update.</param>
     /// <param name="value">The new value.</param>
     /// <param name="version">The expected version, or 0 if the key must not exist.</param>
@@ -110,7 +110,29 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <see langword="true"/> if the value was set; <see langword="false"/> if the version differs, in which case nothing was
     /// changed.
     /// </returns>
+    /// <exception cref="RaftRequestException">
+    /// The key expires (<see cref="InvalidRequest"/>), and was not changed. Use an overload that says what becomes of its time.
+    /// </exception>
     Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellationToken = default);
+
+    /// <summary>Sets the value of a key that may expire, if it still has the expected version (compare-and-set).</summary>
+    /// <param name="key">The key to update.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="version">The expected version, or 0 to add a permanent key if it does not exist.</param>
+    /// <param name="keepTimeToLive">
+    /// <see langword="true"/> to leave the key's expiry as it is; <see langword="false"/> to make the key permanent.
+    /// </param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
+    /// <returns>Whether the value was set. If the version differs, nothing was changed.</returns>
+    async Task<bool> TryUpdateAsync(
+        TKey key, TValue value, long version, bool keepTimeToLive, CancellationToken cancellationToken = default)
+    {
+        // Only a fake runs this.
+        var current = keepTimeToLive ? await GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false) : null;
+        return await (current?.TimeToLive is { } left
+            ? TryUpdateAsync(key, value, version, left, cancellationToken)
+            : TryUpdateAsync(key, value, version, cancellationToken)).ConfigureAwait(false);
+    }
 
     /// <summary>Sets a key's value and its time to live, if it still has the expected version (compare-and-set).</summary>
     /// <param name="key">The key to update.</param>
@@ -125,7 +147,8 @@ public interface IReplicatedDictionary<TKey, TValue>
 
     /// <summary>
     /// Gives an existing key a new time to live. Its value and its version stay the same, and watches report no change. It
-    /// does not wait behind this process's other writes, so await a write before you renew its key.
+    /// does not wait behind this process's other writes, so await a write before you renew its key. Unlike a write's time, this
+    /// one stands still during an outage of the group, in which nobody can renew the key.
     /// </summary>
     /// <param name="key">The key to renew. If it is permanent, it begins to expire.</param>
     /// <param name="timeToLive">How long the key lives from now on, even if it had longer: from 1 ms to 3,650 days.</param>

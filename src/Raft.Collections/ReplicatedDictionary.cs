@@ -87,6 +87,15 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         TryPutAsync(key, value, version, KeyValueCommand.ToMilliseconds(timeToLive), wasRead: false, cancellationToken);
 
     /// <inheritdoc />
+    public async Task<bool> TryUpdateAsync(
+        TKey key, TValue value, long version, bool keepTimeToLive, CancellationToken cancellationToken = default)
+    {
+        var put = CreatePut(key, value, version).WithExpiryChoice(keepTimeToLive);
+        var result = await ApplyAsync(key, put, version, wasRead: false, cancellationToken).ConfigureAwait(false);
+        return result.Kind == KeyValueResultKind.Written;
+    }
+
+    /// <inheritdoc />
     public async Task<bool> TryRenewAsync(
         TKey key, TimeSpan timeToLive, long? ifVersion = null, CancellationToken cancellationToken = default)
     {
@@ -242,11 +251,17 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         (await PutAsync(key, value, version, timeToLive, wasRead, cancellationToken).ConfigureAwait(false)).Kind
         == KeyValueResultKind.Written;
 
-    private async Task<KeyValueResult> PutAsync(
-        TKey key, TValue value, long? version, long timeToLive, bool wasRead, CancellationToken cancellationToken)
+    private KeyValueCommand CreatePut(TKey key, TValue value, long? version) =>
+        KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(version));
+
+    private Task<KeyValueResult> PutAsync(
+        TKey key, TValue value, long? version, long timeToLive, bool wasRead, CancellationToken cancellationToken) =>
+        ApplyAsync(key, CreatePut(key, value, version) with { TimeToLive = timeToLive }, version, wasRead, cancellationToken);
+
+    private async Task<KeyValueResult> ApplyAsync(
+        TKey key, KeyValueCommand put, long? version, bool wasRead, CancellationToken cancellationToken)
     {
-        var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(version));
-        var command = KeyValueCommandCodec.Encode(put with { TimeToLive = timeToLive });
+        var command = PermanentPuts.CreateRequest(put);
         if (HoldsSettings)
         {
             await RefuseSecondSpellingAsync([key], [], cancellationToken).ConfigureAwait(false);

@@ -209,6 +209,7 @@ internal static class BackupCommands
             ? $"backup {manifest.Id} of {manifest.StartedAt:u}"
             : $"backup {manifest.Id}, with every write acknowledged before {manifest.StartedAt:u}",
         .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Part.Bytes} bytes, at entry {group.Part.Index}"
+            + (group.ExpiredKeys > 0 ? $"; keys that had expired: {group.ExpiredKeys}" : null)
             + string.Concat(WarningsOf(group).Select(static warning => $"; {warning}"))),
         .. manifest.Groups.Where(static group => group.IsPausedAsCopy).SelectMany(static group => AdviceOnPause(group.Name)),
     ]);

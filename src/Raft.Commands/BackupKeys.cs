@@ -13,7 +13,10 @@ internal sealed class BackupKeys(VerifiedBackup backup, string? onlyGroup)
         Stream backup, ObjectCodec codec, string? onlyGroup, CancellationToken cancellationToken) =>
         new(await VerifiedBackup.VerifyAsync(codec, backup, onlyGroup is null ? [] : [onlyGroup], cancellationToken), onlyGroup);
 
-    /// <summary>Reads the keys below a scope, with the time that each had left at the backup.</summary>
+    /// <summary>
+    /// Reads the keys below a scope, with the time that each would have left after a restore now, by this machine's clock. That
+    /// time is negative if the key has expired.
+    /// </summary>
     /// <param name="scope">A dictionary's name and its slash, which the returned keys omit; empty for all keys.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     public async IAsyncEnumerable<(string Group, StoredKey Key)> ReadAsync(
@@ -26,7 +29,7 @@ internal sealed class BackupKeys(VerifiedBackup backup, string? onlyGroup)
         {
             await foreach (var key in ReadPartAsync(reader.BlocksOfAsync(group.Part, cancellationToken), group.Part.LogTime))
             {
-                if (key.Key.AsSpan().StartsWith(scope) && key.TimeToLive is null or >= 0)
+                if (key.Key.AsSpan().StartsWith(scope))
                 {
                     yield return (group.Name, key with { Key = key.Key[scope.Length..] });
                 }
@@ -45,16 +48,19 @@ internal sealed class BackupKeys(VerifiedBackup backup, string? onlyGroup)
             }
 
             snapshot.Add(block);
-            var now = snapshot.Clock.AdvanceTo(logTime).Now;
+            var clock = snapshot.Clock.AdvanceTo(logTime);
+            var now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
             foreach (var entry in snapshot.Entries)
             {
-                var expiring = entry as ExpiringEntry;
-                if (expiring is not null)
+                var deadline = clock.DeadlineOf(entry);
+                long? timeLeft = null;
+                if (entry is ExpiringEntry expiring)
                 {
                     snapshot.Expiry.Remove(expiring);
+                    timeLeft = Math.Min(clock.TimeLeftOf(expiring), deadline - now ?? long.MaxValue);
                 }
 
-                yield return new StoredKey(entry.Key.ToArray(), entry.Value.ToArray(), entry.Version, expiring?.ExpiresAt - now);
+                yield return new StoredKey(entry.Key.ToArray(), entry.Value.ToArray(), entry.Version, timeLeft, deadline);
             }
 
             snapshot.Entries.Clear();

@@ -1,5 +1,7 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text;
+using Raft.AspNetCore.Keys;
 using Raft.Collections.StateMachine;
 
 namespace Raft.Commands;
@@ -7,6 +9,8 @@ namespace Raft.Commands;
 /// <summary>The <c>kv</c> commands, for the keys of Raft.Host and for an application's dictionaries.</summary>
 internal sealed class KeyCommands(ServerOptions servers)
 {
+    private const long MaxSeconds = KeyValueLimits.MaxTimeToLive / 1000;
+
     private readonly KeyOptions _options = new(servers);
     private readonly Option<string?> _expect = new("--expect") { Description = "Only if the key has this value" };
 
@@ -31,7 +35,30 @@ internal sealed class KeyCommands(ServerOptions servers)
     }
 
     private static Option<long?> TimeToLive(string description) =>
-        CommandHelpers.Number("--ttl", description, 1, KeyValueLimits.MaxTimeToLive / 1000);
+        CommandHelpers.Number("--ttl", description, 1, MaxSeconds);
+
+    /// <summary>Creates the option for a put's time, whose value is the parameter <c>ttl-ms</c>.</summary>
+    private static Option<string?> CreateExpiryChoice() => new("--ttl")
+    {
+        Description = "Seconds until the key expires, 'keep' or 'permanent'. Default: permanent, but with --expect, a key that "
+            + "expires is refused",
+        CustomParser = static result =>
+        {
+            var text = result.Tokens[0].Value;
+            if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
+                && seconds is > 0 and <= MaxSeconds)
+            {
+                return KeyRequest.Text(seconds * 1000);
+            }
+
+            if (text is not (KeyLine.Keep or KeyLine.Permanent))
+            {
+                result.AddError($"--ttl must be a whole number from 1 to {MaxSeconds}, 'keep' or 'permanent'");
+            }
+
+            return text;
+        },
+    };
 
     /// <summary>Reads at most one byte more than a value may have, so that endless input is refused at once.</summary>
     private static async Task<byte[]> ReadStandardInputAsync(CancellationToken cancellationToken)
@@ -51,11 +78,13 @@ internal sealed class KeyCommands(ServerOptions servers)
             Description = "The value. Default: read from standard input",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var timeToLive = TimeToLive("Seconds until the key expires. Default: never");
+        var timeToLive = CreateExpiryChoice();
         var put = new CliCommand("put", "Write a key") { _options.Key, value, _expect, timeToLive };
         put.SetAction(async (parsed, cancellationToken) =>
         {
-            var path = PathOf(parsed, timeToLive) + DataOptions.Parameter("expect", parsed.GetValue(_expect));
+            var path = _options.PathOf(parsed, _options.KeyOf(parsed))
+                + DataOptions.Parameter("ttl-ms", parsed.GetValue(timeToLive))
+                + DataOptions.Parameter("expect", parsed.GetValue(_expect));
             var body = parsed.GetValue(value) is { } text
                 ? Encoding.UTF8.GetBytes(text)
                 : await ReadStandardInputAsync(cancellationToken);

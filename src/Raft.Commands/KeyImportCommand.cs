@@ -32,6 +32,7 @@ internal sealed class KeyImportCommand(KeyOptions options, ParseResult parsed, F
     private long _written;
     private long _unchanged;
     private long _conflicts;
+    private long _expired;
     private int _unknown;
 
     public static CliCommand Create(KeyOptions options)
@@ -69,7 +70,7 @@ internal sealed class KeyImportCommand(KeyOptions options, ParseResult parsed, F
                 throw new JsonException($"its 'key' is missing, garbled, or longer than {KeyValueLimits.MaxKeyBytes} bytes");
             }
 
-            _ = line.ReadTimeToLive();
+            _ = line.ReadDeadline() ?? line.ReadTimeToLive();
             return (line, key, line.ReadValue());
         }
         catch (JsonException malformed)
@@ -87,8 +88,9 @@ internal sealed class KeyImportCommand(KeyOptions options, ParseResult parsed, F
             {
                 var (line, key, value) = Parse(text, source);
                 var path = PathOf(line, source);
-                var sent = new KeyLine { Key = PercentEncoding.Encode(key), Base64 = value, TtlMs = line.TtlMs };
-                var length = sent.Key.Length + (value.Length * 4 / 3);
+                var sent = new KeyLine { Key = PercentEncoding.Encode(key), Base64 = value, TtlMs = line.TtlMs }
+                    .WithDeadline(line.ReadDeadline());
+                var length = sent.Key!.Length + (value.Length * 4 / 3);
                 if (path != _path || _batch.Count == KeyValueLimits.MaxTransactionKeys || _batchLength + length > MaxBatchLength)
                 {
                     await FlushAsync(cancellationToken);
@@ -151,6 +153,7 @@ internal sealed class KeyImportCommand(KeyOptions options, ParseResult parsed, F
         _unknown = 0;
         _written += result.Written;
         _unchanged += result.Unchanged;
+        _expired += result.Expired ?? 0;
         _conflicts += result.Conflicts.Count;
         foreach (var (source, key, _) in result.Conflicts.Select(position => batch[position]))
         {
@@ -168,10 +171,20 @@ internal sealed class KeyImportCommand(KeyOptions options, ParseResult parsed, F
     private async Task SummarizeAsync(bool dryRun)
     {
         var unknown = dryRun ? 0 : _unknown;
-        var counts = new { dryRun, Written = _written, Unchanged = _unchanged, Conflicts = _conflicts, unknown };
+        var counts = new
+        {
+            dryRun,
+            Written = _written,
+            Unchanged = _unchanged,
+            Conflicts = _conflicts,
+            Expired = _expired,
+            unknown,
+        };
+        var expired = _expired > 0 ? $", {_expired} expired" : null;
         await parsed.Output().WriteLineAsync(parsed.GetValue(options.Servers.AsJson)
             ? JsonSerializer.Serialize(counts, DataFormat.Options)
-            : $"{_written} {(dryRun ? "would be written" : "written")}, {_unchanged} unchanged, {_conflicts} in conflict");
+            : $"{_written} {(dryRun ? "would be written" : "written")}, {_unchanged} unchanged, {_conflicts} in conflict"
+                + expired);
         if (unknown > 0)
         {
             await parsed.Error().WriteLineAsync(

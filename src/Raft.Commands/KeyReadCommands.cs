@@ -25,7 +25,7 @@ internal sealed class KeyReadCommands(KeyOptions options)
         ListAsync);
 
     public CliCommand CreateExport() =>
-        Create(new("export", "Print keys, values and times to live as JSON lines") { options.Prefix }, ExportAsync);
+        Create(new("export", "Print keys, values and expiries as JSON lines") { options.Prefix }, ExportAsync);
 
     private static async Task<int> PrintValueAsync(ParseResult parsed, byte[] value, long? timeToLive)
     {
@@ -49,7 +49,11 @@ internal sealed class KeyReadCommands(KeyOptions options)
 
     private static Task PrintJsonAsync(TextWriter output, ExportedKey line, StoredKey stored)
     {
-        var whole = line.WithValue(stored.Value) with { Key = KeySpelling.Format(stored.Key), TtlMs = stored.TimeToLive };
+        var whole = line.WithValue(stored.Value).WithDeadline(stored.Deadline) with
+        {
+            Key = KeySpelling.Format(stored.Key),
+            TtlMs = stored.TimeToLive,
+        };
         return output.WriteJsonLineAsync(JsonSerializer.Serialize((ExportedKey)whole, DataFormat.Options));
     }
 
@@ -57,7 +61,7 @@ internal sealed class KeyReadCommands(KeyOptions options)
     {
         try
         {
-            return DataRequest.ParseCursor(cursor);
+            return KeyCursor.Parse(cursor).After;
         }
         catch (RequestRefusedException invalid)
         {
@@ -88,7 +92,7 @@ internal sealed class KeyReadCommands(KeyOptions options)
         var key = options.KeyOf(parsed);
         if (parsed.GetValue(options.Backup) is { } file)
         {
-            var (_, stored) = await ReadBackupAsync(parsed, file, isOneGroup: true, cancellationToken)
+            var (_, stored) = await ReadBackupAsync(parsed, file, key, isOneGroup: true, cancellationToken)
                 .FirstOrDefaultAsync(found => found.Key.Key.AsSpan().SequenceEqual(key), cancellationToken);
             return stored is null
                 ? throw new IOException($"{file} has no such key; 'kv list --backup' shows its keys")
@@ -148,10 +152,9 @@ internal sealed class KeyReadCommands(KeyOptions options)
                 throw new UsageException("the cursor is from another list; keep its prefix and dictionary");
             }
 
-            await foreach (var (_, stored) in ReadBackupAsync(parsed, file, isOneGroup: true, cancellationToken))
+            await foreach (var (_, stored) in ReadBackupAsync(parsed, file, prefix, isOneGroup: true, cancellationToken))
             {
-                var isAfterCursor = after is null || stored.Key.AsSpan().SequenceCompareTo(after.AsSpan(scope.Length)) > 0;
-                if (isAfterCursor && stored.Key.AsSpan().StartsWith(prefix))
+                if (after is null || stored.Key.AsSpan().SequenceCompareTo(after.AsSpan(scope.Length)) > 0)
                 {
                     yield return stored;
                 }
@@ -177,15 +180,15 @@ internal sealed class KeyReadCommands(KeyOptions options)
         var prefix = options.PrefixOf(parsed);
         var dictionary = parsed.GetValue(options.Dictionary);
         var keys = parsed.GetValue(options.Backup) is { } file
-            ? ReadBackupAsync(parsed, file, isOneGroup: dictionary is not null, cancellationToken)
+            ? ReadBackupAsync(parsed, file, prefix, isOneGroup: dictionary is not null, cancellationToken)
             : ReadGroupsAsync(parsed, prefix, cancellationToken);
         await foreach (var (group, stored) in keys)
         {
             // A dictionary's line names no group, so that it can follow the dictionary to another.
-            if (stored.Key.AsSpan().StartsWith(prefix) && stored.TimeToLive != 0)
+            if (stored.TimeToLive != 0)
             {
                 var line = new ExportedKey { Group = dictionary is null ? group : null, Dictionary = dictionary };
-                await PrintJsonAsync(parsed.Output(), line, stored);
+                await PrintJsonAsync(parsed.Output(), line, stored.Deadline is null ? stored : stored with { TimeToLive = null });
             }
         }
 
@@ -217,7 +220,8 @@ internal sealed class KeyReadCommands(KeyOptions options)
     }
 
     private async IAsyncEnumerable<(string Group, StoredKey Key)> ReadBackupAsync(
-        ParseResult parsed, string file, bool isOneGroup, [EnumeratorCancellation] CancellationToken cancellationToken)
+        ParseResult parsed, string file, byte[] prefix, bool isOneGroup,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var scope = options.ScopeOf(parsed);
         var onlyGroup = parsed.GetValue(options.Servers.Group);
@@ -240,9 +244,20 @@ internal sealed class KeyReadCommands(KeyOptions options)
             throw new IOException($"{file} has keys in the groups {string.Join(", ", groups)}; name one with --group");
         }
 
-        await foreach (var key in backup.ReadAsync(scope, cancellationToken))
+        var expired = 0;
+        await foreach (var (group, key) in backup.ReadAsync(scope, cancellationToken))
         {
-            yield return key;
+            var isListed = key.Key.AsSpan().StartsWith(prefix);
+            expired += isListed && key.TimeToLive <= 0 ? 1 : 0;
+            if (isListed && key.TimeToLive is null or > 0)
+            {
+                yield return (group, key);
+            }
+        }
+
+        if (expired > 0)
+        {
+            await parsed.Error().WriteLineAsync($"Keys that have expired by this machine's clock, and are left out: {expired}");
         }
     }
 }

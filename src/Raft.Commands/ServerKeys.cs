@@ -11,7 +11,8 @@ namespace Raft.Commands;
 /// <param name="Value">The value; empty if only keys were requested.</param>
 /// <param name="Version">The key's version.</param>
 /// <param name="TimeToLive">The milliseconds that it has left; null if it is permanent.</param>
-internal sealed record StoredKey(byte[] Key, byte[] Value, long Version, long? TimeToLive);
+/// <param name="Deadline">When it expires, in milliseconds since the Unix epoch; null unless its time runs in an outage.</param>
+internal sealed record StoredKey(byte[] Key, byte[] Value, long Version, long? TimeToLive, long? Deadline);
 
 /// <summary>Reads the keys of a running group, page by page. Each page is of one moment, but the whole list is not.</summary>
 /// <param name="client">The servers.</param>
@@ -41,7 +42,7 @@ internal sealed class ServerKeys(FailoverHttpClient client, string path)
             foreach (var line in lines)
             {
                 var value = withValues ? line.ReadValue() : [];
-                yield return new StoredKey(KeyOptions.Decode(line.Key!), value, line.Version!.Value, line.TtlMs);
+                yield return new(KeyOptions.Decode(line.Key!), value, line.Version!.Value, line.TtlMs, line.ReadDeadline());
             }
 
             if (!(bool)page["truncated"]!)

@@ -66,7 +66,11 @@ public sealed record RestoreStatus(long RestoreId, long BytesReceived, long Byte
 /// </param>
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Size">The length of the snapshot content in bytes.</param>
-public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftReply;
+public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftReply
+{
+    /// <summary>The number of keys that had expired since the backup. The response to a repeated request may have 0.</summary>
+    internal long ExpiredKeys { get; init; }
+}
 
 /// <summary>The failure returned when a step of a restore is rejected.</summary>
 /// <param name="Reason">The reason for the rejection.</param>

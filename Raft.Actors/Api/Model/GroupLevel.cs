@@ -30,8 +30,15 @@ internal static class GroupLevel
     /// </summary>
     public const int EnteringAcquire = 3;
 
+    /// <summary>
+    /// From level 4 on, a key's time that a write has set also runs during an outage. For that, the leader of a key-value store
+    /// records the voters' clocks in the extensions of barriers and of a restore's last step, and its snapshot has format 5. A
+    /// conditional write without a time, to a key that expires, is refused unless it says that the key becomes permanent.
+    /// </summary>
+    public const int RealTimeExpiry = 4;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Newest = 3;
+    public const int Newest = 4;
 
     /// <summary>
     /// The highest level that the previous release, 0.4.0, supports. A command may raise a group up to it. Only an operator may
@@ -44,6 +51,7 @@ internal static class GroupLevel
         (Newest, "restores of backups from groups at a higher level"),
         (ExactExpiry, "increments of keys, deletions by prefix, and keys that are absent as soon as their time has passed"),
         (EnteringAcquire, "locks over HTTP in one commit"),
+        (RealTimeExpiry, "keys whose time runs during an outage, and is not lost by a conditional write"),
     ];
 
     // Statuses compare their lists by reference.

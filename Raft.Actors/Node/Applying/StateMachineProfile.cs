@@ -19,6 +19,9 @@ internal sealed record StateMachineProfile(PayloadCodec Codec)
     /// <summary>Decides which commands need a higher level; null if there are none.</summary>
     public ILevelRule? LevelRule { get; init; }
 
+    /// <summary>Whether it is an <see cref="IClockObserver"/>.</summary>
+    public bool ObservesClocks { get; init; }
+
     /// <summary>Selects the commands that may use the disk reserve; null if it has no such rule.</summary>
     public IDiskReserveRule? DiskReserveRule { get; init; }
 

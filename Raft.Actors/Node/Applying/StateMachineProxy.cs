@@ -168,6 +168,7 @@ internal sealed class StateMachineProxy(
             OperatorRule = created.OperatorRule,
             CommandFilter = created.CommandFilter,
             LevelRule = created.LevelRule,
+            ObservesClocks = created.ObservesClocks,
             HasTransactions = created.HasTransactions,
             Layer = created.HasTransactions ? layer : null,
             ReplaysCommands = created.ReplaysCommands && settings.AreChecksEnabled && settings.Snapshots.RestoreOnStart,

@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeaderReads(
     NodeState state, NodeOutput output, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer, QueryDispatcher queries)
+    LeadershipTransferTracker leadershipTransfer, QueryDispatcher queries, ClockRecorder clocks)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 
@@ -23,6 +23,9 @@ internal sealed class LeaderReads(
     /// <summary>Whether some reads are waiting for a heartbeat round that has not started yet.</summary>
     public bool IsBatching => _waiting is { Count: > 0, NeedsRound: true };
 
+    /// <summary>Whether the commit index includes all that earlier leaders have committed, and the current time.</summary>
+    private bool IsCurrent => leadership.Commitment.HasCommittedInTerm && clocks.IsCommitted;
+
     /// <summary>
     /// Whether the leader lease is valid, so that no other server can have been elected: a quorum responded so recently that
     /// none of its members would grant a vote, and no <see cref="TimeoutNow"/> was sent. The lease runs from when the
@@ -30,7 +33,7 @@ internal sealed class LeaderReads(
     /// </summary>
     private bool HasLease =>
         state.Settings.Reads.Lease
-        && leadership.Commitment.HasCommittedInTerm
+        && IsCurrent
         && !leadershipTransfer.IsInProgress
         && !leadership.HasSentTimeoutNow
         && leadership.ConfirmedAt is { } confirmed
@@ -40,16 +43,14 @@ internal sealed class LeaderReads(
     /// The time since this server was last certain to be the leader, which bounds the staleness of its state; null if
     /// unknown.
     /// </summary>
-    private TimeSpan? Staleness =>
-        leadership.Commitment.HasCommittedInTerm && leadership.ConfirmedAt is { } confirmed ? state.Now - confirmed : null;
+    private TimeSpan? Staleness => IsCurrent && leadership.ConfirmedAt is { } confirmed ? state.Now - confirmed : null;
 
     /// <summary>
     /// Whether to start a heartbeat round: reads are waiting and the previous round is complete. Only one round is in flight,
     /// and reads that arrive during it share the next. No round starts before the first commit of the term, because until
     /// then the leader does not know the commit index.
     /// </summary>
-    public bool IsRoundDue =>
-        leadership.Commitment.HasCommittedInTerm && _waiting.NeedsRound && _waiting.IsConfirmed(state.Configuration.Voters);
+    public bool IsRoundDue => _waiting.NeedsRound && IsCurrent && _waiting.IsConfirmed(state.Configuration.Voters);
 
     /// <summary>
     /// Serves a client's read immediately if its consistency level allows, and otherwise queues it for confirmation.

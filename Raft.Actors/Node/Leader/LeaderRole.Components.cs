@@ -33,6 +33,7 @@ internal sealed partial class LeaderRole
     private readonly EvaluationQueue _evaluation;
     private readonly DiskReserveGate _disks;
     private readonly ReplicationPauses _pauses;
+    private readonly ClockRecorder _clockRecorder;
 
     /// <summary>
     /// Creates the role for a newly elected leader. The next log entry will be the first of the leader's term.
@@ -55,7 +56,8 @@ internal sealed partial class LeaderRole
         var integrity = health.Integrity;
         Followers = new Followers(state, output, _leadership, new(integrity.IsTrusted, machine.LastApplied));
         var queries = new QueryDispatcher(state, output, machine.Shared.Queries);
-        Reads = new LeaderReads(state, output, _leadership, Followers, leadershipTransfer, queries);
+        _clockRecorder = new ClockRecorder(state, machine);
+        Reads = new LeaderReads(state, output, _leadership, Followers, leadershipTransfer, queries, _clockRecorder);
         _versionGate = new CommandVersionGate(state, output, machine, health.Release, Followers);
         var reader = new LogReader(state.Settings, output.Self, (props, name) => output.Spawn(props, $"{name}-{state.Term}"));
         Types = new CommandTypeValidator(state, machine, Followers, reader);
@@ -65,14 +67,14 @@ internal sealed partial class LeaderRole
         Phase = new LeaderPhase(state, output, machine, _leadership);
         var validator = new ProposalValidator(state, output, machine, Phase, Types, _versionGate, _disks);
         Admission = new AdmissionController(
-            state, output, machine, _leadership, Phase, proposals, validator, _evaluation, snapshots);
+            state, output, machine, _leadership, Phase, proposals, validator, _evaluation, snapshots, _clockRecorder);
         Changes = new ConfigurationChanges(
             state, output, _leadership, Followers, leadershipTransfer, Admission, Types, integrity);
         Levels = new LevelChanges(state, output, machine, _leadership, Followers, _versionGate, Changes);
         _phaseChanges = new PhaseChanges(state, output, Phase, leadershipTransfer, Changes, restores);
         _suffrage = new SuffrageReconciler(state, output, Followers, Changes);
         Monitor = new FollowerMonitor(state, output, machine, health.Release, _leadership, Followers, observations);
-        Clocks = new ClockComparison(state, output, _leadership, Followers, machine.Shared.GroupClock);
+        Clocks = new ClockComparison(state, output, _leadership, Followers, machine.Shared.GroupClock, _clockRecorder);
         Drain = new EffectDrain(state, output, machine, health, leadershipTransfer);
         TransferInitiator = new LeadershipTransferInitiator(
             state, output, machine, health, _leadership, Followers, Monitor, leadershipTransfer, proposals, Drain);

@@ -64,6 +64,11 @@ internal sealed partial class LeaderRole
     /// <summary>Appends what has been waiting for its turn. TimeoutNow comes last, because its target needs it all.</summary>
     public void AppendWaiting()
     {
+        if (_clockRecorder.IsDue(_leadershipTransfer.IsInProgress))
+        {
+            _state.Append(Admission.NewEntry(EntryKind.Barrier, EncodedPayload.None, _clockRecorder.Record()));
+        }
+
         Admission.AcceptWaiting();
         Changes.ResumeIfQuorumChecked();
         Changes.PromoteIfCaughtUp();

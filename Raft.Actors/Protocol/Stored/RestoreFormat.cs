@@ -66,6 +66,16 @@ internal static class RestoreFormat
 
     public static SnapshotRestored ReadRestored(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Index());
 
+    /// <summary>Writes the response to a client, which also has the field that is not stored.</summary>
+    public static void WriteResponse(ref WireWriter writer, SnapshotRestored message)
+    {
+        Write(ref writer, message);
+        writer.Index(message.ExpiredKeys);
+    }
+
+    public static SnapshotRestored ReadResponse(ref WireReader reader) =>
+        ReadRestored(ref reader) with { ExpiredKeys = reader.Remaining > 0 ? reader.Index() : 0 };
+
     /// <summary>Encodes a restore step as log entry data. A flag distinguishes a cancellation from a beginning.</summary>
     public static EncodedPayload Encode(RestoreRequest step)
     {

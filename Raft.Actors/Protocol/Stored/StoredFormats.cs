@@ -77,6 +77,10 @@ internal static class StoredFormats
     public static readonly StoredFormat Erasure =
         new("an entry that erases results", oldest: 1, written: 1) { IsImplicit = true };
 
+    /// <summary>ClockFormat, from level 4 on.</summary>
+    public static readonly StoredFormat Clocks =
+        new("an entry's record of the voters' clocks", oldest: 1, written: 1) { IsImplicit = true };
+
     /// <summary>The folder Payloads. Also the commands and results of locks, which are such objects.</summary>
     public static readonly StoredFormat Payload = new("an application's object", oldest: 1, written: 1) { IsImplicit = true };
 
@@ -115,8 +119,8 @@ internal static class StoredFormats
     /// <summary>RowSnapshot in Raft.Tables, with the rows of every RowKind, such as timers and messages.</summary>
     public static readonly StoredFormat Rows = new("a snapshot of tables", oldest: 4, written: 4);
 
-    /// <summary>KeyValueSnapshot in Raft.Collections.</summary>
-    public static readonly StoredFormat Keys = new("a snapshot of a key-value store", oldest: 4, written: 4);
+    /// <summary>KeyValueSnapshot in Raft.Collections. Version 5 relates the keys' clock to real time.</summary>
+    public static readonly StoredFormat Keys = new("a snapshot of a key-value store", oldest: 4, written: [4, 4, 4, 5]);
 
     /// <summary>CoordinationSnapshot in Raft.Locks.</summary>
     public static readonly StoredFormat Locks = new("a snapshot of locks", oldest: 2, written: 2) { IsImplicit = true };

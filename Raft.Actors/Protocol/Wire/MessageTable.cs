@@ -128,7 +128,7 @@ internal static class MessageTable
         Reply<RestorePreparing>("r.rg"),
         Reply<RestorePrepared>("r.ry"),
         Reply<RestoreBlockAccepted>("r.rp"),
-        Reply<SnapshotRestored>("r.rc", RestoreFormat.Write, RestoreFormat.ReadRestored),
+        Reply<SnapshotRestored>("r.rc", RestoreFormat.WriteResponse, RestoreFormat.ReadResponse),
         Reply<ExportChunk>("r.e", static message => message.Bytes.Length + 256),
         Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
         Reply<StateWitnessed>("r.ws"),

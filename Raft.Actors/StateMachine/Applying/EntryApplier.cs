@@ -185,7 +185,8 @@ internal sealed class EntryApplier(
         || FindEpochCause(entry, committed.Log.SlotAt(entry.Index - 1).Term) is not null
         || (entry.Kind == EntryKind.Configuration && state.Machine is IConfigurationObserver)
         || entry.Kind is EntryKind.CompleteRestore or EntryKind.Witness
-        || IntegrityFormat.IsCheckEntry(entry);
+        || IntegrityFormat.IsCheckEntry(entry)
+        || ClockFormat.IsIn(entry);
 
     /// <summary>Collects a batch's first entry, after the steps that need all earlier commands to be applied.</summary>
     private bool TryCollectFirst(LogEntry entry, ApplyCommitted committed, PendingReply? client, out IRaftReply? response)
@@ -244,6 +245,7 @@ internal sealed class EntryApplier(
             return TryCollectTransaction(entry, hasClient: client is not null, out response);
         }
 
+        ReadClocks(entry);
         var verdict = Decide(entry);
         if (verdict.Kind == SessionVerdictKind.Apply)
         {
@@ -326,6 +328,11 @@ internal sealed class EntryApplier(
         state.Replacement.Advance(state.Sessions.Time);
     }
 
+    /// <inheritdoc cref="IClockObserver.OnClocksRead" path="/returns"/>
+    private long ReadClocks(LogEntry entry) => ClockFormat.IsIn(entry) && state.Machine is IClockObserver observer
+        ? observer.OnClocksRead(state.Sessions.Time, ClockFormat.Decode(entry))
+        : 0;
+
     /// <summary>
     /// Skips an entry. A session's command is recorded as completed, because its client would otherwise resend it and crash
     /// the state machines again. Returns false if the session's earlier commands must be applied first.
@@ -370,6 +377,7 @@ internal sealed class EntryApplier(
                 state.Sessions.SkipTo(backupTime);
                 var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
                 state.StartEpoch(entry, EpochCause.Restore, step.IsForeign, Math.Min(backupTime, state.Sessions.Time));
+                response = restored with { ExpiredKeys = ReadClocks(entry) };
             }
 
             return true;

@@ -122,6 +122,10 @@ internal sealed class TimedCommands(ReplicaContext replica, StateCondition condi
             case RaftFailure { IsPermanent: true } failure:
                 ReportFailure(failure.Message);
                 break;
+            case RaftFailure when state.Machine is IClockObserver:
+                // While a restore pauses the writes, a barrier's time still makes the overdue keys absent.
+                ProposeBarrier();
+                break;
             case Applied when state.Layer is not null && !WallTime.IsConfirmed:
                 // A timer for a time of day fires only once the followers have reported their clocks.
                 Wait(replica.Settings.HeartbeatInterval);

@@ -102,9 +102,9 @@ internal sealed class HttpApiFixture : IAsyncDisposable
         {
             switch (request)
             {
-                case Apply { Command: byte[] bytes }:
+                case Apply { Command: byte[] bytes } apply:
                     index++;
-                    var command = new Command(index, 1, bytes, null, default, Timestamp: 0)
+                    var command = new Command(index, 1, bytes, null, apply.Extensions, Timestamp: 0)
                     {
                         LogTime = logTime(),
                         Level = GroupLevel.Newest,

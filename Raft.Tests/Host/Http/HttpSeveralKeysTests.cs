@@ -28,13 +28,15 @@ public sealed class HttpSeveralKeysTests : IAsyncLifetime
 
             var (status, body) = await SendAsync("POST /kv?dictionary=d", operations.ToJsonString());
 
-            Assert.Equal(planned.TrueForAll(static plan => plan.Holds) ? 200 : 412, status);
+            var isAmbiguous = planned.Exists(plan => IsAmbiguous(plan.Operation));
+            Assert.Equal(!planned.TrueForAll(static plan => plan.Holds) ? 412 : isAmbiguous ? 409 : 200, status);
             foreach (var (operation, _) in planned.Where(_ => status == 200))
             {
                 var key = (string)operation["key"]!;
+                var timeToLive = (string?)operation["ttl"] == "keep" ? model[key].TtlMs : (long?)operation["ttlMs"];
                 _ = (string?)operation["op"] switch
                 {
-                    "put" => model[key] = ((string)operation["value"]!, (long)body["version"]!, (long?)operation["ttlMs"]),
+                    "put" => model[key] = ((string)operation["value"]!, (long)body["version"]!, timeToLive),
                     "renew" => model[key] = model[key] with { TtlMs = (long?)operation["ttlMs"] },
                     "delete" => (object)model.Remove(key),
                     _ => null,
@@ -45,6 +47,11 @@ public sealed class HttpSeveralKeysTests : IAsyncLifetime
             Assert.Equal(model, listed.Select(static line => KeyValuePair.Create(
                 (string)line!["key"]!, ((string)line["value"]!, (long)line["version"]!, (long?)line["ttlMs"]))));
         }
+
+        bool IsAmbiguous(JsonObject operation) => (string?)operation["op"] == "put"
+            && (operation["ttlMs"] ?? operation["ttl"]) is null
+            && (operation["ifVersion"] ?? operation["ifExists"] ?? operation["ifValue"]) is not null
+            && model.GetValueOrDefault((string)operation["key"]!).TtlMs is not null;
 
         (JsonObject Operation, bool Holds) Plan(string key, (string? Value, long Version, long? TtlMs) stored)
         {
@@ -60,6 +67,10 @@ public sealed class HttpSeveralKeysTests : IAsyncLifetime
             if (op == "renew" || (op == "put" && random.Next(2) == 0))
             {
                 operation["ttlMs"] = random.NextInt64(1, 1000);
+            }
+            else if (op == "put" && random.Next(2) == 0)
+            {
+                operation["ttl"] = random.GetItems(["keep", "permanent"], 1)[0];
             }
 
             switch (random.Next(op == "check" ? 3 : 6))
@@ -78,7 +89,8 @@ public sealed class HttpSeveralKeysTests : IAsyncLifetime
                     break;
             }
 
-            return (operation, holds && (op != "renew" || stored.Value is not null));
+            var needsKey = op == "renew" || (string?)operation["ttl"] == "keep";
+            return (operation, holds && (!needsKey || stored.Value is not null));
         }
     }
 
@@ -95,6 +107,9 @@ public sealed class HttpSeveralKeysTests : IAsyncLifetime
     [InlineData("[PUT, {'op':'put','key':'b','value':'\\ud800'}]", "operation 1")]
     [InlineData("[PUT, {'op':'put','key':'b','base64':'?'}]", "operation 1")]
     [InlineData("[PUT, {'op':'put','key':'b','value':'','ttlMs':0}]", "'ttlMs'")]
+    [InlineData("[PUT, {'op':'put','key':'b','value':'','ttl':'60'}]", "keep or permanent")]
+    [InlineData("[PUT, {'op':'put','key':'b','value':'','ttl':'keep','ttlMs':1}]", "without 'ttlMs'")]
+    [InlineData("[PUT, {'op':'put','key':'b','value':'','expiresAt':'2030-01-01T00:00:00Z'}]", "only an import")]
     [InlineData("[PUT, {'op':'delete','key':'b','ifVersoin':1}]", "ifVersoin")]
     [InlineData("[PUT, {'op':'delete','key':'b','ifVersion':null}]", "null")]
     [InlineData("[PUT, {'op':'delete','key':'b','ifVersion':1,'ifVersion':2}]", "operation 1")]
@@ -188,6 +203,28 @@ public sealed class HttpSeveralKeysTests : IAsyncLifetime
         Assert.Equal("-2", await _fixture.Client.GetStringAsync("/kv/n"));
         await SendAsync("PUT /kv/n", "text");
         Assert.Equal(409, (await SendAsync("POST /kv/n?add=1")).Status);
+    }
+
+    [Theory]
+    [InlineData("false")]
+    [InlineData("true")]
+    public async Task Every_page_gives_the_revision_of_the_first(string withValues)
+    {
+        await SendAsync("POST /kv", PutAll(["a", "b", "c"]));
+        var page = (await SendAsync($"GET /kv?limit=1&values={withValues}")).Body;
+        var first = (long)page["revision"]!;
+
+        while (page["cursor"] is { } cursor)
+        {
+            Assert.True((long)(await SendAsync("PUT /kv/a", "changed")).Body["version"]! > first);
+            using var response = await _fixture.Client.GetAsync($"/kv?limit=1&values={withValues}&cursor={cursor}");
+            page = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+
+            Assert.Equal(first, (long)page["revision"]!);
+            Assert.Equal($"{first}", response.Headers.GetValues("X-Raft-Applied-Revision").Single());
+        }
+
+        Assert.Equal("c", (string?)Assert.Single(page["keys"]!.AsArray())!["key"]);
     }
 
     /// <summary>An endpoint lists its parameters when it refuses an unknown one.</summary>

@@ -56,7 +56,7 @@ public sealed class RecordedFilesTests
         """;
 
     /// <summary>The formats that the next recording must have a sample of.</summary>
-    private static readonly StoredFormat[] NewerThanAllRecordings = [StoredFormats.GroupList];
+    private static readonly StoredFormat[] NewerThanAllRecordings = [StoredFormats.GroupList, StoredFormats.Clocks];
 
     [Fact]
     public void Recordings_are_unchanged()

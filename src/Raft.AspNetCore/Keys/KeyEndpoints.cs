@@ -51,14 +51,19 @@ internal static class KeyEndpoints
         request.AllowOnly(ConditionParser.ExpectParameter, TimeToLiveParameter);
         var key = request.ReadKey();
         var condition = ConditionParser.Read(request.Context.Request.Headers, request.Target);
-        var timeToLive = request.Target.Parameter(TimeToLiveParameter) switch
+        var time = request.Target.Parameter(TimeToLiveParameter);
+        var timeToLive = time switch
         {
-            null => 0,
-            "keep" => KeyValueCommand.KeepTimeToLive,
-            var text => ParseTimeToLive(text),
+            null or KeyLine.Permanent => 0,
+            KeyLine.Keep => KeyValueCommand.KeepTimeToLive,
+            _ => ParseTimeToLive(time),
         };
         var value = await ValueBodyReader.ReadAsync(request.Context, request.Deadline);
-        var put = KeyValueCommand.Put(key, value, condition) with { TimeToLive = timeToLive };
+        var put = KeyValueCommand.Put(key, value, condition) with
+        {
+            TimeToLive = timeToLive,
+            IsPermanent = time == KeyLine.Permanent,
+        };
         await RequireValidAsync(request, put);
         await WriteAsync(request, put);
     }
@@ -96,7 +101,7 @@ internal static class KeyEndpoints
         var timeToLive = request.Target.Parameter(TimeToLiveParameter) is { } time ? ParseTimeToLive(time) : 0;
         await RequireValidAsync(request, KeyValueCommand.Put(key, KeyIncrement.Format(1)));
         var (min, max) = request.Group.RangeOf(key);
-        var (result, term) = await request.WriteAsync(new KeyIncrement(key, delta, timeToLive, min, max).Encode());
+        var (result, term) = await request.WriteAsync(new Apply(new KeyIncrement(key, delta, timeToLive, min, max).Encode()));
         if (result.Kind != KeyValueResultKind.Incremented)
         {
             throw new RequestRefusedException(
@@ -118,7 +123,7 @@ internal static class KeyEndpoints
             ? milliseconds
             : throw KeyRequest.Invalid(
                 $"{TimeToLiveParameter} '{RequestTarget.Truncate(text)}' must be a number of milliseconds from 1 to "
-                + $"{KeyValueLimits.MaxTimeToLive} (3,650 days); a PUT without it makes the key permanent");
+                + $"{KeyValueLimits.MaxTimeToLive} (3,650 days); a PUT also takes 'keep' or 'permanent'");
 
     private static void RefuseBody(KeyRequest request, string reason)
     {
@@ -155,7 +160,7 @@ internal static class KeyEndpoints
     private static async Task WriteAsync(KeyRequest request, KeyValueCommand command)
     {
         var context = request.Context;
-        var (result, term) = await request.WriteAsync(KeyValueCommandCodec.Encode(command));
+        var (result, term) = await request.WriteAsync(PermanentPuts.CreateRequest(command));
         switch (result.Kind)
         {
             case KeyValueResultKind.Written:

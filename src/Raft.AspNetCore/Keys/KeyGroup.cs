@@ -25,8 +25,8 @@ internal abstract class KeyGroup(string group, EndpointSettings settings)
     public abstract Task<GatewayResponse> ApplyAsync(HttpContext context, Apply apply, Deadline deadline);
 
     /// <summary>Applies the only command of a request, in the client's session if it has one.</summary>
-    public virtual Task<GatewayResponse> WriteAsync(HttpContext context, byte[] command, Deadline deadline) =>
-        ApplyAsync(context, new Apply(command), deadline);
+    public virtual Task<GatewayResponse> WriteAsync(HttpContext context, Apply apply, Deadline deadline) =>
+        ApplyAsync(context, apply, deadline);
 
     /// <summary>Returns the numbers that an increment may store in a key.</summary>
     public virtual (long Min, long Max) RangeOf(ReadOnlySpan<byte> key) => (long.MinValue, long.MaxValue);

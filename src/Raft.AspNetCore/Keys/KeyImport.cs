@@ -8,9 +8,10 @@ namespace Raft.AspNetCore.Keys;
 
 /// <summary>
 /// <c>POST /import</c> adds the keys of an export, in several transactions. A key that already has its value is left alone, so an
-/// import can be repeated.
+/// import can be repeated. A key whose deadline has passed, by the group's time, is left out.
 /// </summary>
-internal sealed class KeyImport(KeyRequest request, List<KeyValueCommand> lines, bool overwrites, bool isDryRun)
+internal sealed class KeyImport(
+    KeyRequest request, List<KeyValueCommand> lines, List<long?> deadlines, bool overwrites, bool isDryRun)
 {
     // The application's commands wait for each transaction, and its default limit is 96 KiB.
     private const int MaxBatchKeys = 250;
@@ -22,6 +23,7 @@ internal sealed class KeyImport(KeyRequest request, List<KeyValueCommand> lines,
     private readonly List<int> _conflicts = [];
     private int _written;
     private int _unchanged;
+    private int _expired;
     private InvalidLine? _invalid;
 
     private enum Difference
@@ -37,18 +39,21 @@ internal sealed class KeyImport(KeyRequest request, List<KeyValueCommand> lines,
         request.RefuseConditionHeaders();
         var overwrites = request.HasFlag("overwrite");
         var isDryRun = request.HasFlag("dry-run");
+        var deadlines = new List<long?>();
         var lines = await KeyBatchReader.ReadAsync<KeyLine>(request, "key", (line, key) =>
-            KeyValueCommand.Put(key, line.ReadValue(), overwrites ? KeyValueCondition.None : KeyValueCondition.Absent) with
-            {
-                TimeToLive = line.ReadTimeToLive(),
-            });
-        await request.RespondAsync(await new KeyImport(request, lines, overwrites, isDryRun).WriteAllAsync());
+        {
+            deadlines.Add(line.ReadDeadline());
+            var put = KeyValueCommand.Put(key, line.ReadValue(), overwrites ? KeyValueCondition.None : KeyValueCondition.Absent);
+            return put with { TimeToLive = line.ExpiresAt is null ? line.ReadTimeToLive() : 0 };
+        });
+        await request.RespondAsync(await new KeyImport(request, lines, deadlines, overwrites, isDryRun).WriteAllAsync());
     }
 
     private async Task<RowWriteReport> WriteAllAsync()
     {
         // The lines before an invalid one are written too, wherever the client's requests end.
         var invalid = await request.Group.FindInvalidAsync(lines, request.Context.RequestAborted);
+        invalid = await FindInvalidDeadlineAsync(invalid?.Position ?? lines.Count) ?? invalid;
         try
         {
             foreach (var batch in SplitIntoBatches(invalid?.Position ?? lines.Count))
@@ -69,7 +74,55 @@ internal sealed class KeyImport(KeyRequest request, List<KeyValueCommand> lines,
         }
 
         _conflicts.Sort();
-        return new(_written, _unchanged, _conflicts, _invalid ?? (invalid is var (line, reason) ? new(line, reason) : null));
+        return new(_written, _unchanged, _conflicts, _invalid ?? (invalid is var (line, reason) ? new(line, reason) : null))
+        {
+            Expired = _expired,
+        };
+    }
+
+    private async Task<(int Position, string Reason)?> FindInvalidDeadlineAsync(int count)
+    {
+        if (deadlines.FindIndex(0, count, static deadline => deadline is not null) is not (>= 0 and var first))
+        {
+            return null;
+        }
+
+        if (await ReadRealTimeAsync() is not { } now)
+        {
+            return (first, $"the key has 'expiresAt', but the group has no real time below level {GroupLevel.RealTimeExpiry}; "
+                + "run 'raftctl upgrade finish', or give 'ttlMs' instead");
+        }
+
+        return deadlines.FindIndex(0, count, deadline => deadline - now > KeyValueLimits.MaxTimeToLive) is >= 0 and var distant
+            ? (distant, "'expiresAt' is more than 3,650 days away; leave it out for a permanent key")
+            : null;
+    }
+
+    /// <summary>Returns the time that a majority's clocks have reached, so that one wrong clock drops no key.</summary>
+    private async Task<long?> ReadRealTimeAsync()
+    {
+        request.RenewDeadline();
+        return (await request.ReadRangeAsync(KeyValueQuery.Range(default, default, limit: 0))).Result.RealTime;
+    }
+
+    /// <summary>Gives each line with a deadline the time that it has left, and returns the lines that have not expired.</summary>
+    private async Task<int[]> DropExpiredAsync(int[] positions)
+    {
+        var dated = Array.FindAll(positions, position => deadlines[position] is not null);
+        if (dated is [])
+        {
+            return positions;
+        }
+
+        var now = await ReadRealTimeAsync() ?? throw KeyRequest.Undecodable(RaftOutcome.NotDone, "the group's time");
+        foreach (var position in dated)
+        {
+            lines[position] = lines[position] with { TimeToLive = deadlines[position]!.Value - now };
+        }
+
+        var living = Array.FindAll(positions, position => deadlines[position] is not { } deadline || deadline > now);
+        _expired += positions.Length - living.Length;
+        return living;
     }
 
     private IEnumerable<int[]> SplitIntoBatches(int count)
@@ -102,7 +155,7 @@ internal sealed class KeyImport(KeyRequest request, List<KeyValueCommand> lines,
         }
 
         var missing = new List<int>();
-        foreach (var chunk in positions.Chunk(MaxConcurrentReads))
+        foreach (var chunk in (await DropExpiredAsync(positions)).Chunk(MaxConcurrentReads))
         {
             request.RenewDeadline();
             foreach (var (position, difference) in chunk.Zip(await Task.WhenAll(chunk.Select(CompareAsync))))

@@ -8,6 +8,12 @@ namespace Raft.AspNetCore.Keys;
 /// <summary>A key with its value in JSON, as a list returns it and an import takes it.</summary>
 internal record KeyLine
 {
+    /// <summary>Stands for a time to live, and leaves the key's expiry as it is.</summary>
+    public const string Keep = "keep";
+
+    /// <summary>Stands for a time to live, and ends the key's expiry.</summary>
+    public const string Permanent = "permanent";
+
     /// <summary>The options for reading. A misspelled condition must not turn into an unconditional write.</summary>
     public static readonly JsonSerializerOptions Strict = new()
     {
@@ -15,6 +21,8 @@ internal record KeyLine
         AllowDuplicateProperties = false,
         UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
     };
+
+    private static readonly long MaxDeadline = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     /// <summary>The key. It is percent-encoded over HTTP, and has its <see cref="KeySpelling"/> in a file.</summary>
     public string? Key { get; init; }
@@ -27,6 +35,9 @@ internal record KeyLine
 
     /// <summary>The milliseconds that the key has left; null if it is permanent.</summary>
     public long? TtlMs { get; init; }
+
+    /// <summary>When the key expires, unless an outage would prolong its life. An import prefers it to the time left.</summary>
+    public DateTime? ExpiresAt { get; init; }
 
     /// <summary>The key's version in a list. An import ignores it.</summary>
     public long? Version { get; init; }
@@ -48,6 +59,19 @@ internal record KeyLine
             ? value
             : throw new JsonException($"the value has {value.Length} bytes, but the limit is {KeyValueLimits.MaxValueBytes}");
     }
+
+    public KeyLine WithDeadline(long? deadline) => deadline is { } time
+        ? this with { ExpiresAt = DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(time, 0, MaxDeadline)).UtcDateTime }
+        : this;
+
+    /// <summary>Returns <see cref="ExpiresAt"/> in milliseconds since the Unix epoch.</summary>
+    /// <exception cref="JsonException">It has no time zone.</exception>
+    public long? ReadDeadline() => ExpiresAt switch
+    {
+        null => null,
+        { Kind: DateTimeKind.Unspecified } => throw new JsonException("'expiresAt' has no time zone; end it with Z for UTC"),
+        { } time => new DateTimeOffset(time.ToUniversalTime()).ToUnixTimeMilliseconds(),
+    };
 
     /// <summary>Returns the time to live of a command: 0 for a permanent key.</summary>
     /// <exception cref="JsonException">The time is out of range.</exception>

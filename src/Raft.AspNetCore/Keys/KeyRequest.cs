@@ -138,6 +138,18 @@ internal sealed class KeyRequest
         return (KeyValueQueryResult.Decode(completed.Result) as T ?? throw Undecodable(RaftOutcome.NotDone), completed);
     }
 
+    /// <summary>Reads a page of keys with their values and deadlines.</summary>
+    /// <inheritdoc cref="ReadAsync" />
+    public async Task<(KeyValueQueryResult.Range Result, GatewayResponse.Completed State)> ReadRangeAsync(
+        KeyValueQuery query, int costPerByte = 0)
+    {
+        var (range, state) = await ReadAsync<KeyValueQueryResult.Range>(query with { WantsDeadlines = true }, costPerByte);
+
+        // COMPAT(0.4.0): its servers ignore the limit of such a query.
+        var isTooLong = range.Entries.Length > query.Limit;
+        return (isTooLong ? range with { Entries = range.Entries[..query.Limit], Truncated = true } : range, state);
+    }
+
     public void WriteStateHeaders(GatewayResponse.Completed state)
     {
         Context.Response.Headers[KeyHeaders.AppliedRevision] = Text(state.Index);
@@ -149,8 +161,8 @@ internal sealed class KeyRequest
 
     /// <summary>Applies the request's only command, and returns its result and its term.</summary>
     /// <exception cref="KeyRequestException">The command failed for another reason than its condition.</exception>
-    public async Task<(KeyValueResult Result, long Term)> WriteAsync(byte[] command) =>
-        ReadResult(await Group.WriteAsync(Context, command, Deadline));
+    public async Task<(KeyValueResult Result, long Term)> WriteAsync(Apply apply) =>
+        ReadResult(await Group.WriteAsync(Context, apply, Deadline));
 
     /// <summary>Applies a command outside of the client's session.</summary>
     /// <inheritdoc cref="WriteAsync" />
@@ -166,6 +178,10 @@ internal sealed class KeyRequest
         return KeyValueResult.Decode(completed.Result) switch
         {
             null => throw Undecodable(RaftOutcome.Unknown),
+            { LacksExpiryChoice: true } => throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                "nothing was written: a key expires, and its conditional write does not say what becomes of its time; give a "
+                + "time to live, or else 'keep' or 'permanent' (in ttl-ms, in raftctl's --ttl, or in a transaction's 'ttl')"),
             { Kind: KeyValueResultKind.Malformed } refused =>
                 throw Undecodable(RaftOutcome.NotDone, $"the command: {refused.Reason}"),
             { Refusal: { } exceeded } => throw new KeyRequestException(new GatewayResponse.Failed(exceeded)),

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
@@ -27,22 +26,22 @@ internal static class RangeEndpoints
             KeyRequest.PrefixParameter, AfterParameter, CursorParameter, LimitParameter, ValuesParameter,
             KeyRequest.ConsistencyParameter, KeyRequest.MaxStalenessParameter);
         var prefix = request.ReadPrefix();
-        var after = ReadStart(request, prefix);
+        var (after, since) = ReadStart(request, prefix);
         var limit = ReadLimit(request);
         if (request.HasFlag(ValuesParameter))
         {
             var query = KeyValueQuery.Range(prefix, after, limit);
-            var (range, state) = await request.ReadAsync<KeyValueQueryResult.Range>(query, CostPerByte);
-            var lines = range.Entries.Select(entry =>
-                ToLine(request, new(entry.Key, entry.Version, entry.TimeToLive)).WithValue(entry.Value.Span));
-            await RespondAsync(request, state, lines, range.Truncated ? range.Entries[^1].Key.ToArray() : null);
+            var (range, state) = await request.ReadRangeAsync(query, CostPerByte);
+            var lines = range.Entries.Select(entry => ToLine(request, new(entry.Key, entry.Version, entry.TimeToLive))
+                .WithValue(entry.Value.Span).WithDeadline(entry.Deadline));
+            await RespondAsync(request, state, since, lines, range.Truncated ? range.Entries[^1].Key.ToArray() : null);
         }
         else
         {
             var query = KeyValueQuery.List(prefix, after, limit);
             var (list, state) = await request.ReadAsync<KeyValueQueryResult.KeyList>(query, CostPerByte);
             var lines = list.Entries.Select(entry => ToLine(request, entry));
-            await RespondAsync(request, state, lines, list.Truncated ? list.Entries[^1].Key.ToArray() : null);
+            await RespondAsync(request, state, since, lines, list.Truncated ? list.Entries[^1].Key.ToArray() : null);
         }
     }
 
@@ -59,7 +58,7 @@ internal static class RangeEndpoints
         }
 
         var deletion = new PrefixDeletion(prefix, request.HasFlag(PartialParameter));
-        var (result, term) = await request.WriteAsync(deletion.Encode());
+        var (result, term) = await request.WriteAsync(new Apply(deletion.Encode()));
         var truncated = result.Kind == KeyValueResultKind.PrefixHasMore;
         if (truncated && !deletion.AllowsPart)
         {
@@ -77,24 +76,28 @@ internal static class RangeEndpoints
     private static KeyLine ToLine(KeyRequest request, ListedKey listed) =>
         new() { Key = request.Encode(listed.Key), Version = listed.Version, TtlMs = listed.TimeToLive };
 
-    private static Task RespondAsync(KeyRequest request, GatewayResponse.Completed state, IEnumerable<KeyLine> keys, byte[]? last)
+    /// <summary>Responds with the oldest page's revision, because a watch from a later one would miss changes.</summary>
+    private static Task RespondAsync(
+        KeyRequest request, GatewayResponse.Completed state, long since, IEnumerable<KeyLine> keys, byte[]? last)
     {
-        request.WriteStateHeaders(state);
-        return request.RespondAsync(new { keys, Truncated = last is not null, Cursor = DataRequest.Format(last) });
+        var revision = Math.Min(since, state.Index);
+        request.WriteStateHeaders(state with { Index = revision });
+        var cursor = last is null ? null : KeyCursor.Format(last, revision);
+        return request.RespondAsync(new { keys, Truncated = last is not null, cursor, revision });
     }
 
-    private static byte[] ReadStart(KeyRequest request, byte[] prefix)
+    private static (byte[] After, long Since) ReadStart(KeyRequest request, byte[] prefix)
     {
         var cursor = request.Target.Parameter(CursorParameter) ?? request.Context.Request.Headers[DataQuery.CursorHeader];
         var after = request.Target.Parameter(AfterParameter) is { Length: > 0 } text ? text : null;
         if (cursor is null)
         {
-            return after is null ? [] : request.Decode(after, $"value of '{AfterParameter}'");
+            return (after is null ? [] : request.Decode(after, $"value of '{AfterParameter}'"), long.MaxValue);
         }
 
-        var key = DataRequest.ParseCursor(cursor);
+        var (key, revision) = KeyCursor.Parse(cursor);
         return after is null && key.Length <= KeyValueLimits.MaxKeyBytes && key.AsSpan().StartsWith(prefix)
-            ? key
+            ? (key, revision ?? long.MaxValue)
             : throw KeyRequest.Invalid("the cursor is from another list; keep its prefix and dictionary, and give no 'after'");
     }
 

@@ -24,12 +24,12 @@ internal static class TransactionEndpoint
             throw KeyRequest.Invalid($"operation {invalid.Position} (counted from 0) is invalid: {invalid.Reason}");
         }
 
-        var (result, term) = await request.WriteAsync(KeyValueTransaction.Encode(commands));
+        var (result, term) = await request.WriteAsync(PermanentPuts.CreateTransaction(commands));
         if (result.Kind == KeyValueResultKind.ConditionFailed)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status412PreconditionFailed,
-                "a condition failed, or a key to renew is gone, so nothing was changed; read the keys again");
+                "a condition failed, or a key to renew or keep is gone, so nothing was changed; read the keys again");
         }
 
         request.Context.Response.Headers[KeyHeaders.Revision] = KeyRequest.Text(result.Version);
@@ -51,6 +51,13 @@ internal static class TransactionEndpoint
         return operation.Op switch
         {
             _ when operation.Version is not null => throw new JsonException("'version' is no condition; use 'ifVersion'"),
+            _ when operation.ExpiresAt is not null => throw new JsonException("only an import takes 'expiresAt'; use 'ttlMs'"),
+            "put" when timeToLive == 0 && operation.Ttl is KeyLine.Keep =>
+                KeyValueCommand.Put(key, operation.ReadValue(), condition) with { TimeToLive = KeyValueCommand.KeepTimeToLive },
+            "put" when timeToLive == 0 && operation.Ttl is KeyLine.Permanent =>
+                KeyValueCommand.Put(key, operation.ReadValue(), condition) with { IsPermanent = true },
+            _ when operation.Ttl is not null =>
+                throw new JsonException("'ttl' must be keep or permanent, and is only for a 'put' without 'ttlMs'"),
             "put" => KeyValueCommand.Put(key, operation.ReadValue(), condition) with { TimeToLive = timeToLive },
             "delete" when !hasValue && timeToLive == 0 => KeyValueCommand.Delete(key, condition),
             "delete" => throw new JsonException("'delete' takes neither a value nor 'ttlMs'; to compare, use 'ifValue'"),
@@ -79,6 +86,8 @@ internal static class TransactionEndpoint
     internal sealed record Operation : KeyLine
     {
         public string? Op { get; init; }
+
+        public string? Ttl { get; init; }
 
         public long? IfVersion { get; init; }
 

@@ -167,17 +167,32 @@ internal sealed class KeyValueClient(RaftClient client)
     {
         var copy = new KeyValueCopy();
         var page = await AddPageAsync(copy, KeyValueQuery.Page(prefix, default), cancellationToken).ConfigureAwait(false);
-        while (page.Truncated)
+        var since = page.Time;
+        var after = ReadOnlyMemory<byte>.Empty;
+        var progressAt = client.Time.GetTimestamp();
+        while (page.Truncated || page.IsOverdueTruncated)
         {
             var before = copy.Index;
             var source = copy.Source;
-            var next = KeyValueQuery.Page(prefix, page.Entries[^1].Key) with { Since = page.Time };
+            if (!page.Entries.IsEmpty)
+            {
+                after = page.Entries[^1].Key;
+                progressAt = client.Time.GetTimestamp();
+            }
+            else
+            {
+                await AwaitDeletionsAsync(progressAt, cancellationToken).ConfigureAwait(false);
+            }
+
+            var next = KeyValueQuery.Page(prefix, after) with { Since = since };
             page = await AddPageAsync(copy, next, cancellationToken).ConfigureAwait(false);
-            if (!copy.Source.Continues(source) || page.IsOverdueTruncated)
+            if (!copy.Source.Continues(source))
             {
                 return null;
             }
 
+            // If too many keys are overdue to name them, a later page does, once the leader has deleted most of them.
+            since = page.IsOverdueTruncated ? since : page.Time;
             var last = Math.Min(page.LastCommand, copy.Index);
             if (last > before && !await TryCatchUpAsync(copy, prefix, before, last, cancellationToken).ConfigureAwait(false))
             {
@@ -192,6 +207,13 @@ internal sealed class KeyValueClient(RaftClient client)
 
         return copy;
     }
+
+    private Task AwaitDeletionsAsync(long startedAt, CancellationToken cancellationToken) =>
+        client.Time.GetElapsedTime(startedAt) < client.Settings.Timeout
+            ? Task.Delay(client.Settings.MinBackoff, client.Time, cancellationToken)
+            : throw new RaftRequestException(new DeadlineExceeded(
+                RaftOutcome.NotDone, 1,
+                "many keys expired while they were being read, and the leader has not deleted them yet; see 'raftctl status'"));
 
     private async Task<KeyValueQueryResult.Page> AddPageAsync(
         KeyValueCopy copy, KeyValueQuery query, CancellationToken cancellationToken)

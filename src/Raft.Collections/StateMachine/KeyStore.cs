@@ -4,7 +4,7 @@ namespace Raft.Collections.StateMachine;
 /// <remarks>
 /// The entries form an immutable sorted set, so a change takes O(log n) time and all replicas iterate in the same order. A
 /// snapshot shares the current set; later changes copy the affected nodes instead of modifying them.
-/// <para>A parameter <c>now</c> is the <see cref="KeyClock"/>'s time, by which overdue keys are absent. It is null below
+/// <para>A parameter <c>now</c> is the clock by which overdue keys are absent. It is null below
 /// <see cref="GroupLevel.ExactExpiry"/>, where a key exists until it has been deleted.</para>
 /// </remarks>
 internal sealed class KeyStore(ImmutableSortedSet<KeyValueEntry>.Builder entries, KeyExpiry expiry, long bytes)
@@ -25,9 +25,9 @@ internal sealed class KeyStore(ImmutableSortedSet<KeyValueEntry>.Builder entries
 
     public ImmutableSortedSet<KeyValueEntry> ToImmutable() => entries.ToImmutable();
 
-    public KeyValueList List(long? now) => new(entries.ToImmutable(), MinVersion, now);
+    public KeyValueList List(KeyClock? now) => new(entries.ToImmutable(), MinVersion, now);
 
-    public KeyValueEntry? Find(ReadOnlyMemory<byte> key, long? now)
+    public KeyValueEntry? Find(ReadOnlyMemory<byte> key, KeyClock? now)
     {
         if (!entries.TryGetValue(KeyValueEntry.Probe(key), out var found) || found.Version <= 0)
         {
@@ -38,7 +38,7 @@ internal sealed class KeyStore(ImmutableSortedSet<KeyValueEntry>.Builder entries
     }
 
     /// <summary>Returns the number of keys, the size of the keys and values, and the bytes that count toward the quota.</summary>
-    public (long Keys, long Bytes, long UsedBytes) Measure(long? now)
+    public (long Keys, long Bytes, long UsedBytes) Measure(KeyClock? now)
     {
         var overdue = now is { } time ? expiry.MeasureOverdue(time) : default;
         var keys = entries.Count - overdue.Keys;

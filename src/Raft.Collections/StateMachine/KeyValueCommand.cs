@@ -36,6 +36,11 @@ internal readonly record struct KeyValueCommand(
     /// </summary>
     public long TimeToLive { get; init; }
 
+    /// <summary>
+    /// Whether a put without a time says that the key is to become permanent. Only <see cref="PermanentPuts"/> encodes this.
+    /// </summary>
+    public bool IsPermanent { get; init; }
+
     /// <summary>Converts a caller's time to live to milliseconds, and rounds it up.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The time is not positive, or is longer than the limit.</exception>
     public static long ToMilliseconds(TimeSpan timeToLive)
@@ -63,10 +68,16 @@ internal readonly record struct KeyValueCommand(
     public static KeyValueCommand Check(ReadOnlyMemory<byte> key, KeyValueCondition condition) =>
         new(KeyValueCommandKind.Check, key, default, condition);
 
+    /// <summary>Returns a put that keeps the key's time, or else makes it permanent. An added key has none to keep.</summary>
+    public KeyValueCommand WithExpiryChoice(bool keepsTime) => keepsTime && Condition.Kind != ConditionKind.Absent
+        ? this with { TimeToLive = KeepTimeToLive }
+        : this with { IsPermanent = true };
+
     public bool Equals(KeyValueCommand other) =>
         Kind == other.Kind
         && Condition == other.Condition
         && TimeToLive == other.TimeToLive
+        && IsPermanent == other.IsPermanent
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span);
 

@@ -3,11 +3,11 @@ namespace Raft.Collections.StateMachine;
 /// <summary>Lists keys by prefix, page by page. It seeks to the first match instead of scanning all keys.</summary>
 /// <param name="entries">The store's entries.</param>
 /// <param name="minVersion">The lowest version that any key shows.</param>
-/// <param name="now">The time by which overdue keys are left out; null if a key exists until it has been deleted.</param>
-internal sealed class KeyValueList(ImmutableSortedSet<KeyValueEntry> entries, long minVersion, long? now)
+/// <param name="now">The clock by which overdue keys are left out; null if a key exists until it has been deleted.</param>
+internal sealed class KeyValueList(ImmutableSortedSet<KeyValueEntry> entries, long minVersion, KeyClock? now)
 {
-    // The largest first entry of a page leaves this much of Akka.Remote's default frame.
-    private const int MaxOverdueBytes = 24 * 1024;
+    // The largest first entry of a page leaves this much of Akka.Remote's default frame. A page that is not full leaves more.
+    private const int MinOverdueBytes = 24 * 1024;
     private const int BytesPerOverdueKey = 4;
 
     /// <summary>Lists the keys that have the query's prefix and sort after its start key, up to the size limits.</summary>
@@ -18,11 +18,12 @@ internal sealed class KeyValueList(ImmutableSortedSet<KeyValueEntry> entries, lo
     }
 
     /// <summary>Lists keys like <see cref="Keys"/>, but includes their values.</summary>
-    public KeyValueQueryResult.Range Range(KeyValueQuery query, Func<KeyValueEntry, long?> timeLeft)
+    public KeyValueQueryResult.Range Range(KeyValueQuery query, Func<KeyValueEntry, long?> timeLeft, KeyClock estimate)
     {
         var (listed, truncated) = Take(query, KeyValueLimits.MaxPageBytes, static entry => entry.Size);
-        var range = listed.Select(entry => new RangeEntry(entry.Key, entry.Value, entry.Version, timeLeft(entry)));
-        return new([.. range], truncated);
+        var range = listed.Select(entry =>
+            new RangeEntry(entry.Key, entry.Value, entry.Version, timeLeft(entry)) { Deadline = estimate.DeadlineOf(entry) });
+        return new([.. range], truncated) { RealTime = query.WantsDeadlines ? estimate.RealTime : null };
     }
 
     /// <summary>Lists one page of a copy, with what its reader needs to bring the earlier pages to the same moment.</summary>
@@ -30,7 +31,7 @@ internal sealed class KeyValueList(ImmutableSortedSet<KeyValueEntry> entries, lo
     {
         var (listed, truncated) = Take(query, KeyValueLimits.MaxPageBytes, static entry => entry.Size);
         var page = new KeyValueQueryResult.Page([.. listed], truncated, lastCommand);
-        if (now is not { } time)
+        if (now is not { Elapsed: var time } clock)
         {
             return page;
         }
@@ -38,11 +39,11 @@ internal sealed class KeyValueList(ImmutableSortedSet<KeyValueEntry> entries, lo
         // An earlier page without a time was read at a lower level, and so has all overdue keys.
         var since = query.After.IsEmpty ? time : query.Since ?? 0;
         var overdue = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>();
-        var bytes = 0;
-        foreach (var entry in expiry.FindOverdue(since, time).Where(entry => entry.Key.Span.StartsWith(query.Key.Span)))
+        var room = MinOverdueBytes + Math.Max(0, KeyValueLimits.MaxPageBytes - listed.Sum(static entry => entry.Size));
+        foreach (var entry in expiry.FindOverdue(since, clock).Where(entry => entry.Key.Span.StartsWith(query.Key.Span)))
         {
-            bytes += entry.Key.Length + BytesPerOverdueKey;
-            if (bytes > MaxOverdueBytes)
+            room -= entry.Key.Length + BytesPerOverdueKey;
+            if (room < 0)
             {
                 return page with { Time = time, IsOverdueTruncated = true };
             }

@@ -40,8 +40,14 @@ internal readonly record struct KeyValueQuery(
     // COMPAT(0.4.0): its servers give a page a time only for this limit, which each release lowers to its maximum.
     private const int TimedPageLimit = KeyValueLimits.MaxListedKeys + 1;
 
-    /// <summary>The <see cref="KeyValueQueryResult.Page.Time"/> of the previous page, if it had one.</summary>
+    // COMPAT(0.4.0): its servers refuse another field, but take this bit of the limit for their maximum, so cut their result.
+    private const int DeadlinesFlag = 1 << 20;
+
+    /// <summary>The <see cref="KeyValueQueryResult.Page.Time"/> of the last page that named its overdue keys.</summary>
     public long? Since { get; init; }
+
+    /// <summary>Whether a range has the real time and each key's deadline, if the store knows them.</summary>
+    public bool WantsDeadlines { get; init; }
 
     public static KeyValueQuery Get(ReadOnlyMemory<byte> key) => new(KeyValueQueryKind.Get, key);
 
@@ -65,7 +71,7 @@ internal readonly record struct KeyValueQuery(
         writer.Byte((byte)Kind);
         writer.Bytes(Key.Span);
         writer.Bytes(After.Span);
-        writer.Signed(Limit);
+        writer.Signed(WantsDeadlines ? Limit | DeadlinesFlag : Limit);
         if (Since is { } since)
         {
             writer.Index(since);
@@ -88,6 +94,8 @@ internal readonly record struct KeyValueQuery(
         var after = reader.Bytes(0, KeyValueLimits.MaxKeyBytes);
         var limit = reader.SignedInt();
         long? since = kind == KeyValueQueryKind.Page && reader.Remaining > 0 ? reader.Index() : null;
-        return Enum.IsDefined(kind) && limit >= 0 ? new KeyValueQuery(kind, key, after, limit) { Since = since } : null;
+        var wantsDeadlines = kind == KeyValueQueryKind.Range && limit is >= DeadlinesFlag and < 2 * DeadlinesFlag;
+        var query = new KeyValueQuery(kind, key, after, wantsDeadlines ? limit - DeadlinesFlag : limit);
+        return Enum.IsDefined(kind) && limit >= 0 ? query with { Since = since, WantsDeadlines = wantsDeadlines } : null;
     }
 }

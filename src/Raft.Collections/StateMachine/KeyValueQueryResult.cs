@@ -13,6 +13,7 @@ internal abstract record KeyValueQueryResult
     private const byte UsageKind = 5;
     private const byte RangeKind = 6;
     private const byte TimedPageKind = 7;
+    private const byte DatedRangeKind = 8;
 
     private KeyValueQueryResult()
     {
@@ -54,7 +55,7 @@ internal abstract record KeyValueQueryResult
     /// </param>
     public sealed record Page(ImmutableArray<KeyValueEntry> Entries, bool Truncated, long LastCommand) : KeyValueQueryResult
     {
-        /// <summary>The <see cref="KeyClock"/>'s time of the read; null if a key exists until it has been deleted.</summary>
+        /// <summary>The <see cref="KeyClock.Elapsed"/> of the read; null if a key exists until it has been deleted.</summary>
         public long? Time { get; init; }
 
         /// <summary>
@@ -63,14 +64,18 @@ internal abstract record KeyValueQueryResult
         /// </summary>
         public ImmutableArray<ReadOnlyMemory<byte>> Overdue { get; init; } = [];
 
-        /// <summary>Whether those keys are too many to list, so that the reader must start again.</summary>
+        /// <summary>Whether those keys are too many to list, so that the reader must ask for them again.</summary>
         public bool IsOverdueTruncated { get; init; }
     }
 
     /// <summary>The result of a range query.</summary>
     /// <param name="Entries">The entries, ordered by key bytes.</param>
     /// <param name="Truncated">Whether more entries follow.</param>
-    public sealed record Range(ImmutableArray<RangeEntry> Entries, bool Truncated) : KeyValueQueryResult;
+    public sealed record Range(ImmutableArray<RangeEntry> Entries, bool Truncated) : KeyValueQueryResult
+    {
+        /// <summary>The <see cref="KeyClock.RealTime"/> of the read. A result without one has no deadlines either.</summary>
+        public long? RealTime { get; init; }
+    }
 
     public byte[] Encode()
     {
@@ -111,16 +116,7 @@ internal abstract record KeyValueQueryResult
                 WritePage(ref writer, page);
                 break;
             case Range range:
-                writer.Byte(RangeKind);
-                writer.Bool(range.Truncated);
-                foreach (var entry in range.Entries)
-                {
-                    writer.Bytes(entry.Key.Span);
-                    writer.Bytes(entry.Value.Span);
-                    writer.Signed(entry.Version);
-                    writer.Signed(entry.TimeToLive ?? -1);
-                }
-
+                WriteRange(ref writer, range);
                 break;
         }
 
@@ -139,7 +135,8 @@ internal abstract record KeyValueQueryResult
         KeysKind => ReadKeys(ref reader),
         PageKind => ReadPage(ref reader),
         TimedPageKind => ReadTimedPage(ref reader),
-        RangeKind => ReadRange(ref reader),
+        RangeKind => ReadRange(ref reader, realTime: null),
+        DatedRangeKind => ReadRange(ref reader, reader.Signed()),
         _ => null,
     };
 
@@ -180,16 +177,41 @@ internal abstract record KeyValueQueryResult
         return ReadPage(ref reader) with { Time = time, Overdue = [.. overdue], IsOverdueTruncated = isOverdueTruncated };
     }
 
-    private static Range ReadRange(ref WireReader reader)
+    private static void WriteRange(ref WireWriter writer, Range range)
+    {
+        writer.Byte(range.RealTime is null ? RangeKind : DatedRangeKind);
+        if (range.RealTime is { } realTime)
+        {
+            writer.Signed(realTime);
+        }
+
+        writer.Bool(range.Truncated);
+        foreach (var entry in range.Entries)
+        {
+            writer.Bytes(entry.Key.Span);
+            writer.Bytes(entry.Value.Span);
+            writer.Signed(entry.Version);
+            writer.Signed(entry.TimeToLive ?? -1);
+            if (range.RealTime is not null)
+            {
+                writer.Signed(entry.Deadline ?? -1);
+            }
+        }
+    }
+
+    private static Range ReadRange(ref WireReader reader, long? realTime)
     {
         var truncated = reader.Bool();
         var entries = ImmutableArray.CreateBuilder<RangeEntry>();
         while (reader.Remaining > 0)
         {
-            entries.Add(new RangeEntry(reader.Key(), reader.Value(), reader.Signed(), reader.TimeLeft()));
+            entries.Add(new RangeEntry(reader.Key(), reader.Value(), reader.Signed(), reader.TimeLeft())
+            {
+                Deadline = realTime is null ? null : reader.TimeLeft(),
+            });
         }
 
-        return new Range(entries.ToImmutable(), truncated);
+        return new Range(entries.ToImmutable(), truncated) { RealTime = realTime };
     }
 
     private static Page ReadPage(ref WireReader reader)
@@ -225,4 +247,8 @@ internal abstract record KeyValueQueryResult
 internal readonly record struct ListedKey(ReadOnlyMemory<byte> Key, long Version, long? TimeToLive = null);
 
 /// <summary>A key, its value, its version and the milliseconds that it has left, in the result of a range query.</summary>
-internal readonly record struct RangeEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version, long? TimeToLive);
+internal readonly record struct RangeEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version, long? TimeToLive)
+{
+    /// <inheritdoc cref="KeyClock.DeadlineOf"/>
+    public long? Deadline { get; init; }
+}

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Collections.StateMachine;
 
@@ -10,6 +11,7 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
 {
     // Leaves room to count on.
     private const long MaxTime = long.MaxValue / 4 * 3;
+    private const long MaxOrigin = long.MaxValue / 16;
 
     private long? _expected;
     private KeyValueEntry? _last;
@@ -67,15 +69,27 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
         // There is nothing to release: the entries are garbage-collected.
     }
 
+    private static TimeBounds ReadBounds(ReadOnlySpan<byte> bytes) =>
+        new(BinaryPrimitives.ReadInt64LittleEndian(bytes), BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]));
+
+    private static bool IsValid(ClockOrigin? origin) => origin is null
+        or { Outages: >= 0 and <= MaxOrigin, OfWrites: { Earliest: >= -MaxOrigin, Latest: <= MaxOrigin } }
+        and { Current: { Earliest: >= -MaxOrigin, Latest: <= MaxOrigin } };
+
     private void ReadHeader(ReadOnlySpan<byte> block)
     {
-        if (block.Length != KeyValueSnapshot.HeaderBytes
-            || !block[..3].SequenceEqual(KeyValueSnapshot.Magic)
-            || block[3] != KeyValueSnapshot.FormatVersion)
+        var isKeyStore = block.Length > 3 && block.StartsWith(KeyValueSnapshot.Magic);
+        if (isKeyStore && block[3] > StoredFormats.Keys.Newest)
+        {
+            throw new InvalidDataException(StoredFormats.Keys.DescribeRefusal(block[3]));
+        }
+
+        var hasOrigin = isKeyStore && block[3] >= StoredFormats.Keys.WrittenAt(GroupLevel.RealTimeExpiry);
+        if (!isKeyStore || !StoredFormats.Keys.IsReadable(block[3]) || block.Length != KeyValueSnapshot.HeaderBytes(hasOrigin))
         {
             throw new InvalidDataException(
-                $"these bytes begin with {Convert.ToHexString(block[..Math.Min(4, block.Length)])} "
-                + $"and are not a snapshot of the key-value store in format {KeyValueSnapshot.FormatVersion}");
+                $"these bytes begin with {Convert.ToHexString(block[..Math.Min(4, block.Length)])} and are not a snapshot of the "
+                + $"key-value store in format {StoredFormats.Keys.Oldest} to {StoredFormats.Keys.Newest}");
         }
 
         Quota = BinaryPrimitives.ReadInt64LittleEndian(block[12..]);
@@ -84,8 +98,13 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
             throw new InvalidDataException($"the key-value store's snapshot has the invalid quota {Quota}");
         }
 
-        Clock = new(BinaryPrimitives.ReadInt64LittleEndian(block[20..]), BinaryPrimitives.ReadInt64LittleEndian(block[28..]));
-        if (Clock is not { Now: >= 0 and <= MaxTime, LogTime: >= 0 })
+        Clock = new(BinaryPrimitives.ReadInt64LittleEndian(block[20..]), BinaryPrimitives.ReadInt64LittleEndian(block[28..]))
+        {
+            Origin = hasOrigin
+                ? new(BinaryPrimitives.ReadInt64LittleEndian(block[36..]), ReadBounds(block[44..]), ReadBounds(block[60..]))
+                : null,
+        };
+        if (Clock is not { Now: >= 0 and <= MaxTime, LogTime: >= 0 } || !IsValid(Clock.Origin))
         {
             throw new InvalidDataException($"the key-value store's snapshot has an invalid clock: {Clock}");
         }
@@ -96,7 +115,8 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
     /// <summary>Reads the entry at the start of a block, and returns its encoded length.</summary>
     private int ReadEntry(ReadOnlySpan<byte> block)
     {
-        if (block.Length < KeyValueSnapshot.EntryHeaderBytes)
+        var headerBytes = KeyValueSnapshot.EntryHeaderBytes(hasOrigin: Clock.Origin is not null);
+        if (block.Length < headerBytes)
         {
             throw Truncated();
         }
@@ -105,9 +125,11 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
         var keyLength = BinaryPrimitives.ReadInt32LittleEndian(block[8..]);
         var valueLength = BinaryPrimitives.ReadInt32LittleEndian(block[12..]);
         var expiresAt = BinaryPrimitives.ReadInt64LittleEndian(block[16..]);
+        var kind = Clock.Origin is null ? ExpiryKind.LogTime : (ExpiryKind)block[24];
         if (version <= 0
+            || kind > ExpiryKind.Undated
             || expiresAt < 0
-            || expiresAt > Clock.Now + KeyValueLimits.MaxTimeToLive
+            || expiresAt > Clock.TimeOf(kind) + KeyValueLimits.MaxTimeToLive
             || keyLength is < 1 or > KeyValueLimits.MaxKeyBytes
             || valueLength is < 0 or > KeyValueLimits.MaxValueBytes)
         {
@@ -116,7 +138,7 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
                 + $"{keyLength}, value length {valueLength}, expiry {expiresAt}");
         }
 
-        var body = block[KeyValueSnapshot.EntryHeaderBytes..];
+        var body = block[headerBytes..];
         if (body.Length < keyLength + valueLength)
         {
             throw Truncated();
@@ -130,7 +152,7 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
 
         if (expiresAt > 0)
         {
-            var expiring = new ExpiringEntry(entry.Key, entry.Value, version, expiresAt);
+            var expiring = new ExpiringEntry(entry.Key, entry.Value, version, expiresAt, kind);
             Expiry.Add(expiring);
             entry = expiring;
         }
@@ -138,7 +160,7 @@ internal sealed class KeyValueRestore(Action<KeyValueRestore> complete) : IState
         Entries.Add(entry);
         Bytes += keyLength + valueLength;
         _last = entry;
-        return KeyValueSnapshot.EntryHeaderBytes + keyLength + valueLength;
+        return headerBytes + keyLength + valueLength;
     }
 
     private InvalidDataException Truncated() => new($"entry {Entries.Count} of the key-value store's snapshot is truncated");

@@ -15,7 +15,7 @@ internal enum KeyValueResultKind : byte
     /// <summary>The condition failed; nothing was changed.</summary>
     ConditionFailed = 3,
 
-    /// <summary>The command could not be decoded; nothing was changed.</summary>
+    /// <summary>The command could not be decoded, or is ambiguous; nothing was changed.</summary>
     Malformed = 4,
 
     /// <summary>All conditions of a transaction held, and its changes were applied; or a renewal or a quota was set.</summary>
@@ -57,6 +57,15 @@ internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, lon
 
     /// <summary>The milliseconds that the key of an increment has left; null if it has no time.</summary>
     public long? TimeToLive { get; init; }
+
+    /// <summary>Whether a conditional put was refused, because it does not say what becomes of its key's time.</summary>
+    public bool LacksExpiryChoice => Kind == KeyValueResultKind.Malformed && Existed;
+
+    /// <summary>Creates the result that <see cref="LacksExpiryChoice"/>, in a kind that all releases know.</summary>
+    public static KeyValueResult RefuseUnstatedExpiry(long version) => new(
+        KeyValueResultKind.Malformed, Existed: true, version,
+        "nothing was written: a key expires, and its conditional write does not say what becomes of its time; give a time to "
+        + "live, or pass keepTimeToLive: true to keep the time, or false to make the key permanent");
 
     public static KeyValueResult Refused(QuotaExceeded refusal) =>
         new(KeyValueResultKind.QuotaExceeded, Existed: false, Version: 0) { Refusal = refusal };

@@ -7,6 +7,7 @@ namespace Raft.Collections.StateMachine;
 /// <summary>
 /// A point-in-time snapshot of the key-value store. The first block holds "RKV", the format version, the number of
 /// entries, the quota and the clock. The other blocks hold whole entries (version, expiry or 0, key and value) in key order.
+/// From version 5 on, the header ends with the clock's <see cref="ClockOrigin"/>, and an expiry with its kind.
 /// </summary>
 /// <param name="entries">The entries.</param>
 /// <param name="quota">The quota, in bytes.</param>
@@ -15,17 +16,20 @@ namespace Raft.Collections.StateMachine;
 internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota, long minVersion, KeyClock clock)
     : ICanonicalSnapshot
 {
-    public const int HeaderBytes = 4 + (4 * sizeof(long));
-    public const int EntryHeaderBytes = sizeof(long) + sizeof(int) + sizeof(int) + sizeof(long);
-
     private const int BlockBytes = 64 * 1024;
-
-    public static byte FormatVersion => StoredFormats.Keys.Written;
 
     public static ReadOnlySpan<byte> Magic => "RKV"u8;
 
     /// <inheritdoc />
     public string Format => $"key-value/{FormatVersion}";
+
+    private bool HasOrigin => clock.Origin is not null;
+
+    private byte FormatVersion => StoredFormats.Keys.WrittenAt(HasOrigin ? GroupLevel.RealTimeExpiry : GroupLevel.First);
+
+    public static int HeaderBytes(bool hasOrigin) => 4 + ((hasOrigin ? 9 : 4) * sizeof(long));
+
+    public static int EntryHeaderBytes(bool hasOrigin) => (2 * sizeof(long)) + (2 * sizeof(int)) + (hasOrigin ? 1 : 0);
 
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
@@ -57,27 +61,41 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
         // There is nothing to release: the set is garbage-collected.
     }
 
-    private static void Write(ArrayBufferWriter<byte> block, KeyValueEntry entry)
+    private void Write(ArrayBufferWriter<byte> block, KeyValueEntry entry)
     {
-        var header = block.GetSpan(EntryHeaderBytes);
+        var header = block.GetSpan(EntryHeaderBytes(HasOrigin));
         BinaryPrimitives.WriteInt64LittleEndian(header, entry.Version);
         BinaryPrimitives.WriteInt32LittleEndian(header[8..], entry.Key.Length);
         BinaryPrimitives.WriteInt32LittleEndian(header[12..], entry.Value.Length);
-        BinaryPrimitives.WriteInt64LittleEndian(header[16..], (entry as ExpiringEntry)?.ExpiresAt ?? 0);
-        block.Advance(EntryHeaderBytes);
+        BinaryPrimitives.WriteInt64LittleEndian(header[16..], entry.Expiry?.At ?? 0);
+        if (HasOrigin)
+        {
+            header[24] = (byte)(entry.Expiry?.Kind ?? default);
+        }
+
+        block.Advance(EntryHeaderBytes(HasOrigin));
         block.Write(entry.Key.Span);
         block.Write(entry.Value.Span);
     }
 
     private void WriteHeader(ArrayBufferWriter<byte> block)
     {
-        var header = block.GetSpan(HeaderBytes);
+        var header = block.GetSpan(HeaderBytes(HasOrigin));
         Magic.CopyTo(header);
         header[3] = FormatVersion;
         BinaryPrimitives.WriteInt64LittleEndian(header[4..], entries.Count);
         BinaryPrimitives.WriteInt64LittleEndian(header[12..], quota);
         BinaryPrimitives.WriteInt64LittleEndian(header[20..], clock.Now);
         BinaryPrimitives.WriteInt64LittleEndian(header[28..], clock.LogTime);
-        block.Advance(HeaderBytes);
+        if (clock.Origin is var (outages, ofWrites, current))
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(header[36..], outages);
+            BinaryPrimitives.WriteInt64LittleEndian(header[44..], ofWrites.Earliest);
+            BinaryPrimitives.WriteInt64LittleEndian(header[52..], ofWrites.Latest);
+            BinaryPrimitives.WriteInt64LittleEndian(header[60..], current.Earliest);
+            BinaryPrimitives.WriteInt64LittleEndian(header[68..], current.Latest);
+        }
+
+        block.Advance(HeaderBytes(HasOrigin));
     }
 }

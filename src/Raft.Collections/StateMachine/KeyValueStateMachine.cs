@@ -15,7 +15,7 @@ namespace Raft.Collections;
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule,
-    IContractSource, ICommandDescriber, ITimedStateMachine, IBuiltInStateMachine, ILevelRule
+    IContractSource, ICommandDescriber, ITimedStateMachine, IBuiltInStateMachine, ILevelRule, IClockObserver
 {
     // A write over an overdue key reports that key twice, and a command's changes must fit into one message.
     private const int MaxBytesWithExpiries = 48 * 1024;
@@ -30,7 +30,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     private long _quota = KeyValueQuota.DefaultBytes;
 
     // The command that is being applied.
-    private (long Revision, long? Now, bool ReportsExpiries) _command;
+    private (long Revision, int Level, bool ReportsExpiries) _command;
 
     /// <summary>Initializes an empty store.</summary>
     /// <param name="feed">The feed to which every change is published. Start the server with the same feed.</param>
@@ -49,16 +49,35 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
     TimedCommand? ITimedStateMachine.Next => _keys.Expiry.FindNext(_clock);
 
+    /// <summary>The clock by which the current command finds a key absent; null if a key exists until it is deleted.</summary>
+    private KeyClock? CommandTime => _command.Level >= GroupLevel.ExactExpiry ? _clock : null;
+
     void ITimedStateMachine.UseClock(Func<ReplicaTime> clock) => _replicaClock = clock;
+
+    long IClockObserver.OnClocksRead(long logTime, TimeBounds realTime)
+    {
+        _clock = _clock.AdvanceTo(logTime).Compare(realTime);
+        foreach (var undated in _keys.Expiry.FindUndated())
+        {
+            if (Date(_clock.TimeLeftOf(undated)) is not { Kind: ExpiryKind.RealTime } expiry)
+            {
+                break;
+            }
+
+            _keys.Remove(undated);
+            _keys.Add(undated with { ExpiresAt = expiry.At, Kind = expiry.Kind });
+        }
+
+        return _keys.Expiry.MeasureOverdue(_clock).Keys;
+    }
 
     /// <inheritdoc />
     public object? Apply(in Command command)
     {
         _clock = _clock.AdvanceTo(command.LogTime);
-        long? now = command.Level >= GroupLevel.ExactExpiry ? _clock.Now : null;
-        _command = (command.Revision, now, command.Bytes.Length <= MaxBytesWithExpiries);
+        _command = (command.Revision, command.Level, command.Bytes.Length <= MaxBytesWithExpiries);
         var result = command.Value is null
-            ? Execute(command.Bytes, command.Level)
+            ? Execute(command.Bytes, command.Extensions.Span, command.Level)
             : Malformed("a command of the key-value store is bytes, not an object");
         _feed?.AppliedTogether(command.Revision, CollectionsMarshal.AsSpan(_changes));
         _changes.Clear();
@@ -132,8 +151,8 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     private static KeyValueResult Malformed(string reason) =>
         new(KeyValueResultKind.Malformed, Existed: false, Version: 0, reason);
 
-    private static long? TimeLeftOf(KeyValueEntry? entry, long now) =>
-        entry is ExpiringEntry expiring ? Math.Max(0, expiring.ExpiresAt - now) : null;
+    private static long? TimeLeftOf(KeyValueEntry? entry, in KeyClock clock) =>
+        entry is ExpiringEntry expiring ? Math.Max(0, clock.TimeLeftOf(expiring)) : null;
 
     private static bool IsConditionMet(in KeyValueCommand command, KeyValueEntry? current)
     {
@@ -146,18 +165,18 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     /// Returns the time by which a query finds a key absent, and the one by which it says how much is left. Only the log decides
     /// the first, so that no later read finds the key again. The second also runs in an idle group.
     /// </summary>
-    private (long? Now, long Estimate) ReadTime() => _replicaClock?.Invoke() is var (logTime, estimate, level)
-        ? (level >= GroupLevel.ExactExpiry ? _clock.AdvanceTo(logTime).Now : null, _clock.AdvanceTo(estimate).Now)
-        : (_command.Now is null ? null : _clock.Now, _clock.Now);
+    private (KeyClock? Now, KeyClock Estimate) ReadTime() => _replicaClock?.Invoke() is var (logTime, estimate, level)
+        ? (level >= GroupLevel.ExactExpiry ? _clock.AdvanceTo(logTime) : null, _clock.AdvanceTo(estimate))
+        : (CommandTime, _clock);
 
-    private KeyValueQueryResult List(KeyValueQuery query, long? now, long estimate) => query.Kind switch
+    private KeyValueQueryResult List(KeyValueQuery query, KeyClock? now, KeyClock estimate) => query.Kind switch
     {
         KeyValueQueryKind.Page => _keys.List(now).Page(query, _feed?.Last ?? 0, _keys.Expiry),
-        KeyValueQueryKind.Range => _keys.List(now).Range(query, entry => TimeLeftOf(entry, estimate)),
+        KeyValueQueryKind.Range => _keys.List(now).Range(query, entry => TimeLeftOf(entry, estimate), estimate),
         _ => _keys.List(now).Keys(query, entry => TimeLeftOf(entry, estimate)),
     };
 
-    private KeyValueResult Execute(ReadOnlyMemory<byte> bytes, int level)
+    private KeyValueResult Execute(ReadOnlyMemory<byte> bytes, ReadOnlySpan<byte> extensions, int level)
     {
         if (KeyValueQuota.IsCommand(bytes.Span))
         {
@@ -171,7 +190,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
         if (KeyValueTransaction.IsTransaction(bytes.Span))
         {
-            return Commit(bytes);
+            return Commit(bytes, extensions);
         }
 
         // Below their level, these commands are malformed, as they are for the releases that lack them.
@@ -186,8 +205,29 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         }
 
         return KeyValueCommandCodec.TryDecode(bytes, out var change, out var error)
-            ? Apply(in change, checksQuota: true)
+            ? RefusalOfUnstatedExpiry([change], extensions) ?? Apply(in change, checksQuota: true)
             : Malformed(error);
+    }
+
+    /// <summary>
+    /// Returns the refusal of a conditional put that would end a key's expiry without saying so, or null. Some programs mean to
+    /// keep the time, and others to make the key permanent.
+    /// </summary>
+    private KeyValueResult? RefusalOfUnstatedExpiry(ReadOnlySpan<KeyValueCommand> commands, ReadOnlySpan<byte> extensions)
+    {
+        for (var position = 0; position < commands.Length && _command.Level >= GroupLevel.RealTimeExpiry; position++)
+        {
+            ref readonly var command = ref commands[position];
+            var isUnstated = command is { Kind: KeyValueCommandKind.Put, TimeToLive: 0, Condition.Kind: > ConditionKind.Absent }
+                && !PermanentPuts.Contains(extensions, position);
+            if (isUnstated && _keys.Expiry.Count > 0 && Find(command.Key) is ExpiringEntry current
+                && command.Condition.IsSatisfiedBy(current))
+            {
+                return KeyValueResult.RefuseUnstatedExpiry(current.Version);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -203,7 +243,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         }
 
         // Overdue keys do not count, but they do take memory until they are deleted.
-        var used = _keys.Measure(_command.Now).UsedBytes;
+        var used = _keys.Measure(CommandTime).UsedBytes;
         used += Math.Max(0, stored - used - Math.Max(_quota, KeyValueQuota.DefaultBytes));
         return used + growth > _quota ? KeyValueResult.Refused(new QuotaExceeded(used, growth, _quota)) : null;
     }
@@ -219,7 +259,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, _command.Revision);
     }
 
-    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction)
+    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, ReadOnlySpan<byte> extensions)
     {
         if (!KeyValueTransaction.TryDecode(transaction, out var commands, out var error))
         {
@@ -229,6 +269,11 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         if (!commands.All(command => IsConditionMet(in command, Find(command.Key))))
         {
             return new KeyValueResult(KeyValueResultKind.ConditionFailed, Existed: false, Version: 0);
+        }
+
+        if (RefusalOfUnstatedExpiry(commands.AsSpan(), extensions) is { } ambiguity)
+        {
+            return ambiguity;
         }
 
         // Only the net growth counts, so a transaction may remove one key to make room for another.
@@ -248,7 +293,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     private KeyValueResult Apply(in KeyValueCommand command, bool checksQuota)
     {
         var stored = _keys.Find(command.Key, now: null);
-        var current = _command.Now is { } now && stored is not null && stored.IsOverdue(now) ? null : stored;
+        var current = CommandTime is { } now && stored is not null && stored.IsOverdue(now) ? null : stored;
         var existed = current is not null;
         if (!IsConditionMet(in command, current))
         {
@@ -284,21 +329,22 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
             _keys.Remove(stored);
         }
 
-        var expiresAt = FindExpiry(command.TimeToLive, current);
         if (command.Kind == KeyValueCommandKind.Renew)
         {
-            _keys.Add(KeyValueEntry.Create(current!.Key, current.Value, current.Version, expiresAt));
+            // Nobody can renew a key during an outage, so that must not count.
+            _keys.Add(new ExpiringEntry(current!.Key, current.Value, current.Version, _clock.Now + command.TimeToLive));
             return new KeyValueResult(KeyValueResultKind.Committed, existed, current.Version);
         }
 
         // Copy the bytes, because the decoded slices would keep the log entry's whole buffer in memory.
         var key = stored?.Key ?? command.Key.ToArray();
-        var written = KeyValueEntry.Create(key, command.Value.ToArray(), _command.Revision, expiresAt);
+        var expiry = FindExpiry(command.TimeToLive, current);
+        var written = KeyValueEntry.Create(key, command.Value.ToArray(), _command.Revision, expiry);
         _keys.Add(written);
         _changes.Add(new KeyChange(_command.Revision, written.Key, written.Value));
         if (written is ExpiringEntry expiring && stored is null)
         {
-            _keys.Expiry.OnWritten(expiring, _clock.Now);
+            _keys.Expiry.OnWritten(expiring, _clock);
         }
 
         return new KeyValueResult(KeyValueResultKind.Written, existed, _command.Revision);
@@ -307,7 +353,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
     private KeyValueResult Increment(KeyIncrement increment)
     {
         var current = Find(increment.Key);
-        var timeLeft = TimeLeftOf(current, _clock.Now);
+        var timeLeft = TimeLeftOf(current, _clock);
         var unchanged = new KeyValueResult(KeyValueResultKind.NotANumber, current is not null, current?.Version ?? 0);
         if ((current is null ? 0 : KeyIncrement.Parse(current.Value.Span)) is not { } number)
         {
@@ -322,7 +368,8 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         {
             if (current is not null && timeToLive > 0)
             {
-                Apply(KeyValueCommand.Renew(increment.Key, timeToLive), checksQuota: false);
+                _keys.Remove(current);
+                _keys.Add(KeyValueEntry.Create(current.Key, current.Value, current.Version, Date(timeToLive)));
             }
 
             return unchanged with { Kind = KeyValueResultKind.OutOfRange, Number = number, TimeToLive = timeLeft };
@@ -337,7 +384,7 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
     private KeyValueResult DeletePrefix(PrefixDeletion deletion)
     {
-        var (matches, hasMore) = _keys.List(_command.Now).FindToDelete(deletion.Prefix);
+        var (matches, hasMore) = _keys.List(CommandTime).FindToDelete(deletion.Prefix);
         var deleted = hasMore && !deletion.AllowsPart ? [] : matches;
         deleted.ForEach(entry => Delete(entry, isExpired: false));
         var kind = hasMore ? KeyValueResultKind.PrefixHasMore : KeyValueResultKind.PrefixDeleted;
@@ -356,12 +403,24 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
         _changes.Add(new KeyChange(_command.Revision, entry.Key, null) { IsExpired = isExpired });
     }
 
-    private long? FindExpiry(long timeToLive, KeyValueEntry? current) => timeToLive switch
+    private (long At, ExpiryKind Kind)? FindExpiry(long timeToLive, KeyValueEntry? current) => timeToLive switch
     {
         0 => null,
-        KeyValueCommand.KeepTimeToLive => (current as ExpiringEntry)?.ExpiresAt,
-        _ => _clock.Now + timeToLive,
+        KeyValueCommand.KeepTimeToLive => current?.Expiry,
+        _ => Date(timeToLive),
     };
 
-    private KeyValueEntry? Find(ReadOnlyMemory<byte> key) => _keys.Find(key, _command.Now);
+    /// <summary>Returns the expiry that a write sets, which goes by real time as soon as the clocks allow.</summary>
+    private (long At, ExpiryKind Kind) Date(long timeToLive)
+    {
+        if (_clock.PrepareWrite(_keys.Expiry.HasRealTimeKeys) is not { } prepared)
+        {
+            return (_clock.Now + timeToLive, _clock.Origin is null ? ExpiryKind.LogTime : ExpiryKind.Undated);
+        }
+
+        _clock = prepared;
+        return (_clock.Elapsed + timeToLive, ExpiryKind.RealTime);
+    }
+
+    private KeyValueEntry? Find(ReadOnlyMemory<byte> key) => _keys.Find(key, CommandTime);
 }

@@ -49,6 +49,10 @@ internal sealed record RowLine
 /// <param name="Unchanged">The number of rows that already were as given.</param>
 /// <param name="Conflicts">The positions of the lines whose condition failed.</param>
 /// <param name="Invalid">The first line that was refused; null if none was. Later lines were not tried.</param>
-internal sealed record RowWriteReport(int Written, int Unchanged, List<int> Conflicts, InvalidLine? Invalid);
+internal sealed record RowWriteReport(int Written, int Unchanged, List<int> Conflicts, InvalidLine? Invalid)
+{
+    /// <summary>The number of keys that were left out, because their time had passed; null for rows.</summary>
+    public int? Expired { get; init; }
+}
 
 internal sealed record InvalidLine(int Position, string Reason);

@@ -83,7 +83,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "_progress.OnSuccess(response.Sequence, response.MatchIndex)",
             "_progress.OnSuccess(response.Sequence, _progress.NextIndex - 1)"),
         new("read before the term's first commit", "Node/Leader/LeaderReads.cs",
-            "        leadership.Commitment.HasCommittedInTerm && _waiting.NeedsRound", "        _waiting.NeedsRound"),
+            "_waiting.NeedsRound && IsCurrent", "_waiting.NeedsRound"),
         new("read joins a heartbeat round that started before it", "Replication/ReadIndexQueue.cs",
             "_requested = Round + 1;", "_requested = Round;"),
         new("late heartbeat responses confirm later rounds", "Replication/HeartbeatActor.cs",

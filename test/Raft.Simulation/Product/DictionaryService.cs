@@ -29,6 +29,7 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name) :
     public override async Task CheckRareCallsAsync()
     {
         const int ValueBytes = 500;
+        await (_expiring?.CheckOutagesAsync() ?? Task.CompletedTask);
         var dictionary = new ReplicatedDictionary<string, byte[]>(Admin, "evicted");
         var versions = new List<long>();
         while (Cluster.Plan.WatchBytes < 20 * ValueBytes && (versions.Count - 2) * ValueBytes < Cluster.Plan.WatchBytes)

@@ -5,8 +5,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Product;
 
 /// <summary>
-/// Writes keys with a time to live, and checks them against a model that knows only true time: a key lives until the group has
-/// had a leader, or an election, for that long since the last acknowledged write or renewal, and then stays gone.
+/// Writes keys with a time to live, and checks them against a model that knows only true time. A key lives for that long after
+/// its write, and then stays gone. After a renewal, or below the level of real time, only the time counts in which the group has
+/// had a leader, or an election.
 /// </summary>
 internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
 {
@@ -16,6 +17,10 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
 
     // Log time counts in whole milliseconds, and a read's estimate adds another rounding.
     private static readonly TimeSpan Rounding = TimeSpan.FromMilliseconds(5);
+
+    // The clocks are compared over the network, and an outage counts only as far as that proves it.
+    private static readonly TimeSpan ClockError = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ClockErrorPerElection = TimeSpan.FromSeconds(0.3);
 
     private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, "expiry");
     private readonly ReplicatedDictionary<string, long> _codes = new(client, "codes");
@@ -28,6 +33,11 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
     private HashSet<string> _watched = [];
     private TimeSpan _leaderless;
     private TimeSpan? _leaderlessSince;
+    private bool _hasMajorityErred;
+
+    // The birth of the long-lived key, and the end of its write, if it certainly goes by real time.
+    private (long Birth, TimeSpan WrittenAt)? _datedLicense;
+    private long _undatedLicense;
 
     private SimulatedCluster Cluster => service.Cluster;
 
@@ -36,6 +46,22 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
 
     /// <summary>The part of <see cref="LedTime"/> that the measurement in progress may still count as leaderless.</summary>
     private TimeSpan UnsettledTime => Cluster.Now - (_leaderlessSince ?? Cluster.Now);
+
+    /// <summary>Whether a key that is written from now on goes by real time.</summary>
+    private bool HasRealTime =>
+        service.Group.Replicas.All(static one => one.Node?.Configuration.Level >= GroupLevel.RealTimeExpiry);
+
+    /// <summary>Whether a key that has been written by now may go by real time.</summary>
+    private bool MayHaveRealTime => Cluster.Groups.Any(group => Cluster.Library.HasSeen(group, GroupLevel.RealTimeExpiry));
+
+    /// <summary>Whether every majority so far has had a right clock.</summary>
+    private bool AreClocksTrusted => !_hasMajorityErred && Cluster.Clocks.SteppedCount switch
+    {
+        0 => true,
+        1 => Cluster.Clocks.Recoveries == 0
+            && !service.Group.Replicas.Any(static one => one.Node?.Configuration.Voters.Length == 1),
+        _ => false,
+    };
 
     public void Start()
     {
@@ -61,6 +87,23 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
 
     public void OnBackupRead(BackupFile backup) => _backupTimes.TryAdd(backup.Lists, Cluster.Now);
 
+    /// <summary>Checks, in a healthy group, that all outages and restores have counted for the long-lived key.</summary>
+    public async Task CheckOutagesAsync()
+    {
+        var start = Cluster.Now;
+        var read = await _licenses.GetAsync("license");
+        if (read is null || _datedLicense is not var (birth, writtenAt) || read.Value != birth || Cluster.Clocks.HaveStepped)
+        {
+            return;
+        }
+
+        var excess = read.TimeToLive - (LongTimeToLive - (start - writtenAt));
+        if (excess > ClockError + (ClockErrorPerElection * (service.Group.Elections + service.Rewinds.Count)))
+        {
+            Cluster.Report($"an outage has not counted for a key; it has {excess} too much left");
+        }
+    }
+
     public string? FindUnfinished() => _watched.FirstOrDefault() is { } key
         ? $"a key has not expired, or a watch has missed its expiry; {key}"
         : null;
@@ -70,12 +113,16 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
         var start = Cluster.Now;
         var validUntil = LedTime + timeToLive;
         var unsettled = UnsettledTime;
+        var isDated = HasRealTime;
         _written.Add(key);
         if (!await service.TryCallAsync(() => _codes.SetAsync(key, 0, timeToLive)))
         {
             return;
         }
 
+        // Until a renewal, an outage may count. A leader that is elected after the deadline must know that it has passed.
+        var writtenUntil = MayHaveRealTime ? start + timeToLive : (TimeSpan?)null;
+        var deadline = isDated ? Cluster.Now + timeToLive + ClockError : TimeSpan.MaxValue;
         var isGone = false;
         var renewals = _random.Next(4);
         while (!Cluster.IsHealed && !IsRewoundSince(start))
@@ -86,6 +133,8 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
             var sentAt = LedTime;
             var unsettledAtSend = UnsettledTime;
             var isRenewal = renewals-- > 0;
+            var mustBeGone = Cluster.Now > deadline && FindLeaderlessState() is not null;
+            deadline = isRenewal && !mustBeGone ? TimeSpan.MaxValue : deadline;
             var exists = false;
             if (!await service.TryCallAsync(async () => exists = await (isRenewal ? RenewAsync() : ExistsAsync()))
                 || IsRewoundSince(start))
@@ -93,11 +142,21 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
                 continue;
             }
 
+            if (mustBeGone)
+            {
+                Cluster.Coverage.Add("key expired in an outage");
+            }
+
+            var isEarly = writtenUntil is { } end ? Cluster.Now < end && AreClocksTrusted : LedTime < validUntil - unsettled;
             if (exists && isGone)
             {
                 Cluster.Report($"an expired key has come back; {key}");
             }
-            else if (!exists && LedTime < validUntil - unsettled)
+            else if (exists && mustBeGone && !Cluster.Clocks.HaveStepped)
+            {
+                Cluster.Report($"a key outlived an outage; {key}");
+            }
+            else if (!exists && isEarly)
             {
                 Cluster.Report($"a key expired early; {key} had {(validUntil - LedTime).TotalSeconds} s left");
             }
@@ -112,6 +171,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
             {
                 validUntil = sentAt + timeToLive;
                 unsettled = unsettledAtSend;
+                writtenUntil = null;
             }
         }
 
@@ -135,23 +195,62 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
 
             if (read is null)
             {
-                await service.TryCallAsync(() => _licenses.TryAddAsync("license", Cluster.Now.Ticks, LongTimeToLive));
+                await AddLicenseAsync();
                 continue;
             }
 
-            // The time from a backup to its restore does not count.
+            // Below the level of real time, the time from a backup to its restore does not count.
             var age = Cluster.Now - new TimeSpan(read.Value);
+            var mayBeDated = read.Value != _undatedLicense;
             if (service.Rewinds is [.., { Restored: { } content } restore] && restore.End < start
                 && _backupTimes.TryGetValue(content, out var backupAt) && read.Value < backupAt.Ticks && backupAt < restore.Start)
             {
                 Cluster.Coverage.Add("expiring key restored");
-                age -= restore.Start - backupAt;
+                age -= mayBeDated ? TimeSpan.Zero : restore.Start - backupAt;
             }
 
-            if (read.TimeToLive is not { } left || left > LongTimeToLive || left + Rounding < LongTimeToLive - age)
+            var minimum = mayBeDated && !AreClocksTrusted ? TimeSpan.Zero : LongTimeToLive - age - Rounding;
+            if (read.TimeToLive is not { } left || left > LongTimeToLive || left < minimum)
             {
                 Cluster.Report($"a key has the wrong time left; {read.TimeToLive} of {LongTimeToLive} at the age of {age}");
             }
+
+            if (_random.Chance(0.1))
+            {
+                await service.TryCallAsync(() => UpdateLicenseAsync(read));
+            }
+        }
+    }
+
+    private async Task AddLicenseAsync()
+    {
+        var birth = Cluster.Now.Ticks;
+        var isDated = HasRealTime;
+        var isAdded = false;
+        await service.TryCallAsync(async () => isAdded = await _licenses.TryAddAsync("license", birth, LongTimeToLive));
+        _datedLicense = isAdded && isDated ? (birth, Cluster.Now) : _datedLicense;
+        _undatedLicense = isAdded && !MayHaveRealTime ? birth : _undatedLicense;
+    }
+
+    /// <summary>Rewrites the long-lived key, which must keep its time, or else refuse the write.</summary>
+    private async Task UpdateLicenseAsync(Versioned<long> read)
+    {
+        if (!HasRealTime || _random.Chance(0.5))
+        {
+            await _licenses.TryUpdateAsync("license", read.Value, read.Version, keepTimeToLive: true);
+            return;
+        }
+
+        try
+        {
+            if (await _licenses.TryUpdateAsync("license", read.Value, read.Version))
+            {
+                Cluster.Report("a conditional write made a key permanent without saying so; license");
+            }
+        }
+        catch (RaftRequestException refused) when (refused.Failure is InvalidRequest)
+        {
+            Cluster.Coverage.Add("write without a time refused");
         }
     }
 
@@ -241,6 +340,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
         {
             var start = Cluster.Now;
             var before = FindLeaderlessState();
+            _hasMajorityErred = !AreClocksTrusted;
             _leaderlessSince = before is null ? null : start;
             await Cluster.PauseAsync();
             _leaderlessSince = null;
@@ -253,12 +353,13 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
                 _leaderless += Cluster.Now - start;
             }
         }
+    }
 
-        // Every new leader changes the result. A deposed leader's entries may still be committed, so it counts too.
-        (ReplicaGroup, int)? FindLeaderlessState() => service.Group.Replicas.Any(static one => one.Node?.Role == RaftRole.Leader)
+    // Every new leader changes the result. A deposed leader's entries may still be committed, so it counts too.
+    private (ReplicaGroup, int)? FindLeaderlessState() =>
+        service.Group.Replicas.Any(static one => one.Node?.Role == RaftRole.Leader)
             ? null
             : (service.Group, service.Group.Elections);
-    }
 
     private bool IsRewoundSince(TimeSpan time) => service.Rewinds.Exists(rewind => rewind.End >= time);
 }

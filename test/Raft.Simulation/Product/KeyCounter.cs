@@ -8,7 +8,8 @@ namespace Raft.Simulation.Product;
 /// </summary>
 internal sealed class KeyCounter(DictionaryService service, IReadOnlyList<RaftClient> clients)
 {
-    private static readonly TimeSpan TimeToLive = TimeSpan.FromHours(3);
+    // No steps of the clocks add up to this.
+    private static readonly TimeSpan TimeToLive = TimeSpan.FromDays(365);
 
     private readonly List<(long Sum, TimeSpan Start, TimeSpan End)> _sums = [];
     private long _mayBeApplied;

@@ -144,6 +144,12 @@ internal sealed class LibraryUpgrade(SimulatedCluster cluster)
             CheckFormat(replica, StoredFormats.Configuration, last.Data.Bytes.Span[0], configuration.Level);
         }
 
+        if (configuration.Level < GroupLevel.RealTimeExpiry && node.Log.LastIndex > node.Log.BaseIndex
+            && node.Log.SlotAt(node.Log.LastIndex).Entry is { } newest && ClockFormat.IsIn(newest))
+        {
+            cluster.Report($"a newer format was written too early; {StoredFormats.Clocks} on {replica.Group.Name} {replica}");
+        }
+
         var isNew = !_levels.TryGetValue(group, out var known);
         if (configuration.Level <= known)
         {

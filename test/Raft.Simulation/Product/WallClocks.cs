@@ -19,6 +19,9 @@ internal sealed class WallClocks(SimulatedCluster cluster)
 
     public bool HaveStepped => _earlier.Count > 0;
 
+    /// <summary>The number of servers whose clocks have ever been wrong.</summary>
+    public int SteppedCount => _offsets.Count;
+
     private DateTimeOffset TrueTime => SimulatedScheduler.Epoch + cluster.Now;
 
     public TimeSpan OffsetOf(ServerId server) => _offsets.GetValueOrDefault(server);

@@ -17,7 +17,8 @@ namespace Raft.Actors.Node.Leader.Proposals;
 /// </summary>
 internal sealed class AdmissionController(
     NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, LeaderPhase phase,
-    ProposalQueue proposals, ProposalValidator validator, EvaluationQueue evaluation, SnapshotCoordinator snapshots)
+    ProposalQueue proposals, ProposalValidator validator, EvaluationQueue evaluation, SnapshotCoordinator snapshots,
+    ClockRecorder clocks)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -53,7 +54,11 @@ internal sealed class AdmissionController(
     {
         var timeout = enqueueTimeout ?? state.Settings.Admission.EnqueueTimeout;
         timeout = timeout < MaxEnqueueTimeout ? timeout : MaxEnqueueTimeout;
-        if (proposals.HasCapacityFor(proposal) && !state.IsLogFull && CanValidateTypes(proposal))
+
+        // The clocks take one round trip, which is no overload, so even a command that would not wait for room waits for them.
+        var awaitsClocks = clocks.IsAwaited;
+        timeout = awaitsClocks && timeout < state.Settings.ElectionTimeout ? state.Settings.ElectionTimeout : timeout;
+        if (proposals.HasCapacityFor(proposal) && !state.IsLogFull && CanValidateTypes(proposal) && !awaitsClocks)
         {
             Accept(proposal);
         }
@@ -106,7 +111,7 @@ internal sealed class AdmissionController(
     {
         var completion = proposal.Completion is { } step ? ApplyPhase(step) : null;
         var data = completion is null ? proposal.Data : RestoreFormat.Encode(completion);
-        var entry = NewEntry(proposal.Kind, data, proposal.Extensions, proposal.Session);
+        var entry = NewEntry(proposal.Kind, data, completion is null ? proposal.Extensions : clocks.Encode(), proposal.Session);
         if (proposal.Kind is EntryKind.Command or EntryKind.Transaction || completion is { IsChecked: true })
         {
             phase.OnWrite(entry.Index);
@@ -253,7 +258,7 @@ internal sealed class AdmissionController(
     public void AcceptWaiting()
     {
         while (proposals.MayAdmitWaiting && !state.IsLogFull && (!_awaitsCapabilities || leadership.HasQuorumResponded)
-            && proposals.TryTakeWaiting(out var proposal))
+            && !clocks.IsAwaited && proposals.TryTakeWaiting(out var proposal))
         {
             Accept(proposal);
         }

@@ -13,10 +13,13 @@ namespace Raft.Actors.Node.Leader.Tracking;
 /// synchronization", 1989).
 /// </summary>
 internal sealed class ClockComparison(
-    NodeState state, NodeOutput output, LeaderState leadership, Followers followers, GroupClock group)
+    NodeState state, NodeOutput output, LeaderState leadership, Followers followers, GroupClock group, ClockRecorder recorder)
 {
     private readonly Dictionary<ServerId, Sample> _samples = [];
     private readonly LogRateLimiter _logLimiter = new();
+
+    // The test kit can skip time, which outdates the samples of earlier heartbeats.
+    private (TimeSpan Total, TimeSpan At) _skipped = (state.SkippedTime(), TimeSpan.MinValue);
 
     /// <summary>Describes a clock that disagrees with the others; null if there is none.</summary>
     public string? Problem { get; private set; }
@@ -33,7 +36,10 @@ internal sealed class ClockComparison(
         var server = acknowledged.Header.From;
         var isKnown = _samples.TryGetValue(server, out var previous) && state.Now - previous.At <= MaxAge;
         _samples[server] = new Sample(
-            server, wallClock - state.Now.TotalMilliseconds, wallClock - acknowledged.SentAt.TotalMilliseconds, state.Now);
+            server, wallClock - state.Now.TotalMilliseconds, wallClock - acknowledged.SentAt.TotalMilliseconds, state.Now)
+        {
+            SentAt = acknowledged.SentAt,
+        };
 
         // Reads cause thousands of heartbeats a second, so the next tick is soon enough for all but the first.
         if (!isKnown)
@@ -55,7 +61,11 @@ internal sealed class ClockComparison(
 
         group.Set(ComputeBounds());
         var own = SampleOwnClock();
-        leadership.ClockOffset = EstimateOffset(own);
+        var offsets = BoundOffset(own);
+        leadership.ClockOffset = offsets is var (lowest, highest, ownOffset)
+            ? RealTimeEstimate.Update(leadership.ClockOffset, lowest, highest, ownOffset)
+            : leadership.ClockOffset;
+        recorder.OnCompared(offsets is { } found ? new((long)Math.Floor(found.Lowest), (long)Math.Ceiling(found.Highest)) : null);
         Problem = FindProblem(own);
         if (Problem is not null && _logLimiter.ShouldLog(state.Now, out _))
         {
@@ -88,15 +98,20 @@ internal sealed class ClockComparison(
         return new Sample(state.Self, wallClock - state.Now.TotalMilliseconds, wallClock - before.TotalMilliseconds, before);
     }
 
-    /// <summary>Returns the difference between the majority's time and the leader's timestamps; null if it is unknown.</summary>
-    private long? EstimateOffset(Sample own)
+    /// <summary>Bounds the difference between the majority's time and the leader's timestamps; null if it is unknown.</summary>
+    private (double Lowest, double Highest, double Own)? BoundOffset(Sample own)
     {
+        if (_skipped.Total != state.SkippedTime())
+        {
+            _skipped = (state.SkippedTime(), state.Now);
+        }
+
         List<Sample> voters = [own, .. _samples.Values];
-        voters.RemoveAll(sample => !state.Configuration.IsVoter(sample.Server));
+        voters.RemoveAll(sample => !state.Configuration.IsVoter(sample.Server) || sample.SentAt <= _skipped.At);
         var quorum = state.Configuration.QuorumSize;
         if (voters.Count < quorum)
         {
-            return leadership.ClockOffset;
+            return null;
         }
 
         // The real time is one that a majority has reached, and that a majority has not passed.
@@ -105,7 +120,7 @@ internal sealed class ClockComparison(
         var lowest = voters[quorum - 1].Lowest + toOffset;
         voters.Sort(static (left, right) => left.Highest.CompareTo(right.Highest));
         var highest = voters[quorum - 1].Highest + toOffset;
-        return RealTimeEstimate.Update(leadership.ClockOffset, lowest, highest, own.Lowest + toOffset);
+        return (lowest, highest, own.Lowest + toOffset);
     }
 
     private string? FindProblem(Sample own)
@@ -139,5 +154,8 @@ internal sealed class ClockComparison(
 
     /// <summary>The bounds of a server's wall clock, as offsets from the leader's monotonic clock, in milliseconds.</summary>
     /// <remarks>A class, because LINQ over a struct or a double is JIT-compiled while a new leader's first write waits.</remarks>
-    private sealed record Sample(ServerId Server, double Lowest, double Highest, TimeSpan At);
+    private sealed record Sample(ServerId Server, double Lowest, double Highest, TimeSpan At)
+    {
+        public TimeSpan SentAt { get; init; } = TimeSpan.MaxValue;
+    }
 }

@@ -17,6 +17,9 @@ internal sealed record StateMachineCreated(
 
     public ILevelRule? LevelRule { get; init; }
 
+    /// <summary>Whether it is an <see cref="IClockObserver"/>.</summary>
+    public bool ObservesClocks { get; init; }
+
     /// <summary>The hash at the last graceful stop; null if there is none.</summary>
     public RecordedHash? LastStop { get; init; }
 }

@@ -235,6 +235,7 @@ internal static class Samples
         ("RestoreBegun", new RestoreBegun(127, 65_536)),
         ("RestoreBlockTaken", new RestoreBlockAccepted(127, 65_541)),
         ("SnapshotRestored", new SnapshotRestored(129, 5, 65_541)),
+        ("SnapshotRestored.Expired", new SnapshotRestored(129, 5, 65_541) { ExpiredKeys = 7 }),
         ("RestoreRefused", new RestoreRefused("another is under way", RaftOutcome.NotDone) { IsBusy = true }),
         ("OpenExport", new OpenExport(7, new GroupIdentity(9), new LeaderVerified(3, 131), IncludesSessions: true)),
         ("OpenGroup", new ChangePhase(Group)),
