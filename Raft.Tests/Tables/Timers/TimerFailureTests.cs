@@ -39,15 +39,33 @@ public sealed class TimerFailureTests
         Assert.Equal(1, office.Rows.Timers.Count);
     }
 
-    [Theory]
-    [InlineData(MissedRuns.RunOnce)]
-    [InlineData(MissedRuns.Skip)]
-    public void Recurring_run_that_keeps_failing_gives_way_to_a_later_one(MissedRuns missed)
+    [Fact]
+    public void Recurring_run_that_keeps_failing_is_parked_while_the_later_ones_fire()
+    {
+        var office = CreateWithThreeAttempts();
+        var isFixed = false;
+        var command = PostOffice.Command(context => context.Send(new Letter(
+            isFixed || context.ScheduledTime?.Second != 20 ? $"{context.ScheduledTime:ss}" : throw new IOException("bug"))));
+        office.Do(context => context.ScheduleRecurring("job", "20,50 * * * * *", "UTC", command));
+
+        office.Group.Advance(seconds: 55);
+
+        Assert.Equal(["50"], office.Delivered);
+        Assert.Matches(@"1 are parked, such as 'job@.*:20Z' \(System.IO.IOException: bug\)", office.Problem);
+        isFixed = true;
+        office.RetryTimer(office.Rows.Timers.FirstFailed!.Name);
+        Assert.Equal(["50", "20"], office.Delivered);
+        Assert.Null(office.Problem);
+        Assert.Equal("job", Assert.Single(office.Rows.Timers.ToArray()).Name);
+    }
+
+    [Fact]
+    public void Recurring_run_that_keeps_failing_is_given_up_if_missed_runs_are_skipped()
     {
         var office = CreateWithThreeAttempts();
         var command = PostOffice.Command(static context =>
             context.Send(new Letter(context.ScheduledTime!.Value.Second == 20 ? throw new IOException("bad night") : "done")));
-        office.Do(context => context.ScheduleRecurring("job", "20,50 * * * * *", "UTC", command, missed));
+        office.Do(context => context.ScheduleRecurring("job", "20,50 * * * * *", "UTC", command, MissedRuns.Skip));
         office.Group.Advance(seconds: 40);
         Assert.Contains("bad night", office.Problem);
 

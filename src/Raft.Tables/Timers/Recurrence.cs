@@ -5,7 +5,9 @@ namespace Raft;
 /// <summary>A recurring timer's policy for runs that were due while its group was down or paused, or it failed.</summary>
 public enum MissedRuns
 {
-    /// <summary>It fires once for all of them, as soon as possible.</summary>
+    /// <summary>
+    /// It fires once for all of them, as soon as possible. A run that keeps failing is parked as a timer of its own.
+    /// </summary>
     RunOnce,
 
     /// <summary>It fires for each of them, in order. <see cref="CommandContext.ScheduledTime"/> tells them apart.</summary>

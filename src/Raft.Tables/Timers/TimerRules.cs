@@ -1,3 +1,5 @@
+using System.Globalization;
+using Raft.Actors.Protocol.Primitives;
 using Raft.Tables.Formats;
 using Raft.Tables.Rows;
 
@@ -19,6 +21,7 @@ internal static class TimerRules
     private const long MinBackoff = 1000;
     private const long MaxBackoff = 300_000;
     private const long MaxRoundingError = 2;
+    private const int FirstParkedPosition = 1 << 30;
 
     // A larger step corrects a wrong clock, which may have been years ahead. No delay waits for that time to return.
     private const long MaxClockSetback = 60_000;
@@ -61,7 +64,8 @@ internal static class TimerRules
     /// <param name="isOwnFault">False if it was refused, as by a full outbox, which ends without an operator's retry.</param>
     /// <param name="nextRun">The time of a recurring timer's next run, if that is known.</param>
     /// <param name="input">The transaction's input.</param>
-    public static PendingTimer BackOff(
+    /// <returns>The timer, and the failed run as a parked timer of its own if a recurring timer has gone on without it.</returns>
+    public static (PendingTimer Timer, PendingTimer? ParkedRun) BackOff(
         PendingTimer timer, string error, bool isOwnFault, long? nextRun, in TimerInput input)
     {
         var attempts = timer.Record.Attempts + 1;
@@ -69,13 +73,34 @@ internal static class TimerRules
         var isParked = isExhausted && timer.Recurrence is null;
         var record = new AttemptRecord(timer.Record.Version + 1, attempts, Unfinished: 0, isParked, null).WithError(error);
         var backoff = (long)Math.Min(MaxBackoff, MinBackoff * Math.Pow(2, attempts - 1));
+        var postponed = timer.PostponeTo(input.LogTime + backoff) with { Record = record };
 
-        // A run that keeps failing counts as missed once the next is near. The margin allows for a retry that is late.
-        if (isExhausted && timer.Recurrence?.Missed != MissedRuns.RunAll && nextRun <= input.Timestamp + (2 * backoff))
+        // A run that keeps failing gives way once the next is near. The margin allows for a retry that is late.
+        if (!isExhausted || timer.Recurrence is not { Missed: not MissedRuns.RunAll } recurrence
+            || nextRun is not { } next || next > input.Timestamp + (2 * backoff))
         {
-            return timer.ScheduleAt(nextRun.Value) with { Record = record with { Attempts = 0 } };
+            return (postponed, null);
         }
 
-        return timer.PostponeTo(input.LogTime + backoff) with { Record = record };
+        return recurrence.Missed == MissedRuns.Skip
+            ? (timer.ScheduleAt(next) with { Record = record with { Attempts = 0 } }, null)
+            : (timer.ScheduleAt(next) with { Record = AttemptRecord.None with { Version = record.Version } }, Park(postponed));
+    }
+
+    /// <summary>Turns one run of a recurring timer into a parked timer, which an operator can retry or drop.</summary>
+    private static PendingTimer Park(PendingTimer run)
+    {
+        var time = DateTimeOffset.FromUnixTimeMilliseconds(run.ScheduledAt).UtcDateTime;
+        var name = string.Create(CultureInfo.InvariantCulture, $"{run.Name}@{time:s}Z");
+
+        // A failed transaction has no number for a new ID, so the run takes a position that no scheduled timer has.
+        var position = FirstParkedPosition + (int)(Crc32C.Of(TimerRows.TimerKey(name)) % FirstParkedPosition);
+        return run with
+        {
+            Name = name,
+            Id = new TimerId(run.Id.Number, position),
+            Recurrence = null,
+            Record = run.Record with { IsParked = true },
+        };
     }
 }

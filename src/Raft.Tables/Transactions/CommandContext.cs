@@ -127,7 +127,8 @@ public sealed class CommandContext
     /// </param>
     /// <param name="command">
     /// The command. Each run commits once and never early. One that fails is retried, and after <c>raft.timers.max-attempts</c>
-    /// gives way to the next, except with <see cref="MissedRuns.RunAll"/>.
+    /// gives way to the next, except with <see cref="MissedRuns.RunAll"/>. By default it is then parked as the timer
+    /// <c>NAME@TIME</c>, which stays until an operator retries or drops it.
     /// </param>
     /// <param name="missed">What to do about the times that pass while the timer cannot fire.</param>
     /// <exception cref="InvalidOperationException">The state machine has no handler for the command.</exception>

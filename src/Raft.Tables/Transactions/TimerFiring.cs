@@ -11,6 +11,9 @@ namespace Raft.Tables.Transactions;
 /// <summary>Runs the handler of a timer that is due. The <see cref="TimerRules"/> decide what a failure means.</summary>
 internal sealed class TimerFiring : TransactionBody
 {
+    // Parked runs must not fill the quota. Beyond this share of it, a failed run is retried instead.
+    private const double MaxUtilizationForParkedRuns = 0.8;
+
     // The timer with a later time, if its scheduled time has not come.
     private PendingTimer? _early;
     private long? _nextRun;
@@ -85,7 +88,12 @@ internal sealed class TimerFiring : TransactionBody
         var failure = Describe(cause);
         var error = $"{failure.ExceptionType}: {failure.Reason}";
         var isOwnFault = wasRun && cause is not CommandRefusedException;
-        var postponed = TimerRules.BackOff(Timer, error, isOwnFault, _nextRun, Input.ForTimers);
+        var (postponed, parkedRun) = TimerRules.BackOff(Timer, error, isOwnFault, _nextRun, Input.ForTimers);
+        if (parkedRun is not null && Input.Quota is { Utilization: > MaxUtilizationForParkedRuns })
+        {
+            (postponed, parkedRun) = TimerRules.BackOff(Timer, error, isOwnFault, nextRun: null, Input.ForTimers);
+        }
+
         if (Input.Quota is { Utilization: > 1 })
         {
             postponed = postponed with { Record = postponed.Record.Abbreviate() };
@@ -93,8 +101,8 @@ internal sealed class TimerFiring : TransactionBody
 
         return new FailedEvaluation(Name, cause)
         {
-            Timer = postponed,
-            Writes = [TimerRows.ToRow(postponed)],
+            Timer = parkedRun ?? postponed,
+            Writes = parkedRun is null ? [TimerRows.ToRow(postponed)] : [TimerRows.ToRow(postponed), TimerRows.ToRow(parkedRun)],
             Timestamp = Input.Timestamp,
         };
     }

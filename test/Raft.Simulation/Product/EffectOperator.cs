@@ -126,7 +126,9 @@ internal sealed class EffectOperator(TypedService service)
     {
         foreach (var timer in rows.Timers.ToArray().Where(timer => IsChosen(timer.Record) || HasLongBackoff(timer)))
         {
-            var change = new EffectChange(TimerRows.TimerKey(timer.Name), PickAction()) { TimerNumber = timer.Id.Number };
+            // The application expects a recurring timer's runs in order, so a parked one is never retried.
+            var action = timer.Name.Contains('@', StringComparison.Ordinal) ? EffectAction.Remove : PickAction();
+            var change = new EffectChange(TimerRows.TimerKey(timer.Name), action) { TimerNumber = timer.Id.Number };
             if (change.Action == EffectAction.Retry)
             {
                 RetriedTimers.Add(timer.Id);
