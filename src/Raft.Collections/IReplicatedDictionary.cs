@@ -1,4 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Raft.Collections;
 
@@ -26,7 +29,8 @@ namespace Raft.Collections;
 /// <para>An expired key is absent for every read, condition and renewal, and does not count toward the quota. Once a linearizable
 /// read has found it gone, no later one finds it again, except after a restore or a forced recovery.</para>
 /// <para>A release may add a property to <typeparamref name="TValue"/>. The previous release still reads a value that has data in
-/// that property, but fails to write it back, because it would lose that data.</para>
+/// that property, but fails to write it back, because it would lose that data. Reading a value that seems to have a renamed
+/// property throws an <see cref="InvalidDataException"/> (docs/guide/collections.md, Change a dictionary).</para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -291,10 +295,27 @@ public sealed record Versioned<TValue>(TValue Value, long Version)
 /// <typeparam name="TKey">The type of the key.</typeparam>
 /// <typeparam name="TValue">The type of the value.</typeparam>
 /// <param name="Key">The key that changed.</param>
-/// <param name="Value">The new value, or the type's default value if the key was removed.</param>
+/// <param name="Value">The new value; ignored if the key was removed.</param>
 /// <param name="Version">The version of the change. All changes of a transaction have the same version.</param>
+[JsonConverter(typeof(DictionaryChangeConverter))]
 public sealed record DictionaryChange<TKey, TValue>(TKey Key, TValue? Value, long Version)
 {
+    [Newtonsoft.Json.JsonProperty(nameof(Value))]
+    private readonly TValue? _value = Value;
+
+    /// <summary>The new value; <see langword="null"/> if the key was removed.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The key was removed, and the type has no null, so that its default would pass for a value.
+    /// </exception>
+    [Newtonsoft.Json.JsonIgnore]
+    public TValue? Value
+    {
+        get => IsRemoved && default(TValue) is not null
+            ? throw new InvalidOperationException("The key was removed, so its change has no value; test IsRemoved first.")
+            : _value;
+        init => _value = value;
+    }
+
     /// <summary>Whether the key was removed.</summary>
     [MemberNotNullWhen(false, nameof(Value))]
     public bool IsRemoved { get; init; }
@@ -311,4 +332,13 @@ public sealed record DictionaryChange<TKey, TValue>(TKey Key, TValue? Value, lon
     /// <see langword="false"/> while more keys of the same transaction, or of the dictionary's initial contents, follow.
     /// </summary>
     public bool IsLast { get; init; } = true;
+
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append(
+            CultureInfo.InvariantCulture,
+            $"Key = {Key}, Value = {(IsRemoved ? null : $"{_value}")}, Version = {Version}, IsRemoved = {IsRemoved}, "
+                + $"IsExpired = {IsExpired}, IsLast = {IsLast}");
+        return true;
+    }
 }

@@ -1,3 +1,8 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Serialization;
+using Raft.Tables.Client;
+
 namespace Raft;
 
 /// <summary>
@@ -52,16 +57,46 @@ public interface ITableWatcher
 /// <typeparam name="TKey">The key's type.</typeparam>
 /// <typeparam name="TRow">The row's type.</typeparam>
 /// <param name="Key">The row's key.</param>
-/// <param name="Value">The new row; the type's default if it was removed.</param>
+/// <param name="Value">The new row; ignored if it was removed.</param>
 /// <param name="IsRemoved">Whether the row was removed.</param>
 /// <param name="Revision">The revision of the command. All its changes share it, and arrive in the order of their keys.</param>
+[JsonConverter(typeof(ChangeConverter))]
 public sealed record Change<TKey, TRow>(TKey Key, TRow? Value, bool IsRemoved, long Revision)
 {
+    [Newtonsoft.Json.JsonProperty(nameof(Value))]
+    private readonly TRow? _value = Value;
+
+    /// <summary>The new row; null if it was removed.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The row was removed, and its type has no null, so that its default would pass for a row.
+    /// </exception>
+    [Newtonsoft.Json.JsonIgnore]
+    public TRow? Value
+    {
+        get => IsRemoved && default(TRow) is not null
+            ? throw new InvalidOperationException("The row was removed, so its change has no value; test IsRemoved first.")
+            : _value;
+        init => _value = value;
+    }
+
     /// <summary>
     /// The revision to save once this change is processed. A watch after it misses nothing, and repeats only changes of the same
     /// command.
     /// </summary>
     public long ResumeAfter { get; init; } = Revision;
+
+    /// <summary>Returns the parts of the change. The value of a removed row is its type's default.</summary>
+    public void Deconstruct(out TKey Key, out TRow? Value, out bool IsRemoved, out long Revision) =>
+        (Key, Value, IsRemoved, Revision) = (this.Key, _value, this.IsRemoved, this.Revision);
+
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append(
+            CultureInfo.InvariantCulture,
+            $"Key = {Key}, Value = {(IsRemoved ? null : $"{_value}")}, IsRemoved = {IsRemoved}, Revision = {Revision}, "
+                + $"ResumeAfter = {ResumeAfter}");
+        return true;
+    }
 }
 
 /// <summary>A state that a table, or a range of it, has had.</summary>
