@@ -34,6 +34,9 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
     // The types, and the fields, which several types may inherit.
     private readonly HashSet<MemberInfo> _visited = [];
 
+    // The assembly of the outermost type that has members.
+    private Assembly? _ownAssembly;
+
     /// <summary>Names every member that is not plain data, each with its replacement; null if there is none.</summary>
     public string? FindProblems(Type root)
     {
@@ -127,6 +130,22 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
             _ => "is a private field; add [JsonInclude]",
         };
         return $"{subject} {problem} to store it, or [NotStored] if it is a cache";
+    }
+
+    /// <summary>
+    /// Such an attribute may hide data from HTTP, or mark a cache or a secret, so it is unsafe to store it or to drop it.
+    /// Another package's member cannot be given the attribute that decides, and is stored.
+    /// </summary>
+    private string? JudgeIgnoredField(FieldModel model)
+    {
+        var owner = model.Info.DeclaringType!;
+        var isIncluded = model.Info.IsDefined(typeof(JsonIncludeAttribute))
+            || ValueModel.PropertyOf(model.Info)?.IsDefined(typeof(JsonIncludeAttribute)) == true;
+        return !isIncluded && ValueModel.AssembliesUsing(typeof(PlainData).Assembly).Append(_ownAssembly).Contains(owner.Assembly)
+            ? $"'{PayloadConverters.SourceNameOf(owner)}.{model.SourceName}' has [JsonIgnore] or [IgnoreDataMember], which does "
+                + "not say whether it is stored; add [JsonInclude] to store it and still hide it from your own JSON, or "
+                + "[NotStored] to leave it out"
+            : null;
     }
 
     private void Enqueue(Type declared, string? member)
@@ -249,6 +268,7 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
     private IEnumerable<string?> JudgeMembers(JsonTypeInfo info, bool mayHaveTables)
     {
         var type = info.Type;
+        _ownAssembly ??= type.Assembly;
         foreach (var field in ValueModel.Of(type).Fields)
         {
             if (field.IsTable)
@@ -264,6 +284,10 @@ internal sealed class PlainData(JsonContract contract, Type? tableOwner)
                 }
 
                 yield return problem;
+            }
+            else if (contract.IsForState && field is { IsIgnored: false, IsIgnoredElsewhere: true } && _visited.Add(field.Info))
+            {
+                yield return JudgeIgnoredField(field);
             }
         }
 

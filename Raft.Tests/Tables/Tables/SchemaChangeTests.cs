@@ -36,11 +36,43 @@ public sealed class SchemaChangeTests
         group.Do(static (Release<Euros> old) =>
         {
             old.Prices.Remove(2, out var removed);
-            old.Prices.Add(12, new Euros(removed!.Amount));
+            old.Prices.Add(12, new Euros(removed!.Amount + 100));
         });
         group.Deploy(static () => new Release<Noted>());
 
-        Assert.Equal([new(50, "note 0"), new(1, "note 1"), new(2, null)], ValuesOf<Noted>(group));
+        Assert.Equal([new(50, "note 0"), new(1, "note 1"), new(102, null)], ValuesOf<Noted>(group));
+    }
+
+    [Fact]
+    public void Rolled_back_release_cannot_store_a_copy_of_a_row_with_unknown_data_under_another_key()
+    {
+        var group = new ScriptedGroup(1, static () => new Release<NotedOrder>());
+        group.Do(static (Release<NotedOrder> release) =>
+            release.Add(3, static key => new($"buyer {key}", key, [new("nail", 1, "long")], key == 2 ? null : "fragile")));
+        group.Deploy(static () => new Release<Order>());
+        Action<Table<int, Order>>[] copies =
+        [
+            static orders => orders[10] = orders[1] with { Amount = 5 },
+            static orders => orders[10] = orders[1] with { Buyer = "other", Lines = [] },
+            static orders => orders[2] = orders[1] with { Amount = 5 },
+            static orders => orders[2].Lines.Add(orders[2].Lines[0] with { Count = 2 }),
+            static orders => orders[0] = orders.Remove(0, out var removed) ? removed with { Amount = 5 } : null!,
+        ];
+
+        foreach (var copy in copies)
+        {
+            Assert.Contains(".Note' holds data", group.Fail((Release<Order> old) => copy(old.Prices)).Reason);
+        }
+
+        group.Do(static (Release<Order> old) =>
+        {
+            old.Prices[1] = old.Prices[1] with { Amount = 5 };
+            old.Prices[2].Lines.Add(new("screw", 1));
+            old.Prices[10] = new("buyer 1", 1, []);
+            old.Prices[11] = old.Prices[2] with { Amount = 7, Lines = [] };
+        });
+        group.Deploy(static () => new Release<NotedOrder>());
+        Assert.Equal(["fragile", "fragile", null, null, null], ValuesOf<NotedOrder>(group).Select(static order => order.Note));
     }
 
     [Fact]
@@ -408,6 +440,18 @@ public sealed class SchemaChangeTests
     private sealed record Euros(int Amount);
 
     private sealed record Noted(int Amount, string? Note);
+
+    [PayloadName("Order")]
+    private sealed record Order(string Buyer, int Amount, List<Line> Lines);
+
+    [PayloadName("Order")]
+    private sealed record NotedOrder(string Buyer, int Amount, List<NotedLine> Lines, string? Note);
+
+    [PayloadName("Line")]
+    private sealed record Line(string Item, int Count);
+
+    [PayloadName("Line")]
+    private sealed record NotedLine(string Item, int Count, string? Note);
 
     private sealed record Cents(int Value);
 

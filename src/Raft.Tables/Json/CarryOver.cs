@@ -34,6 +34,12 @@ internal static class CarryOver
         return hasCopied ? RowNode.ToBytes(written.Json!.Root) : null;
     }
 
+    /// <summary>Returns one of a stored record's own properties that holds data although this release lacks it.</summary>
+    public static JsonMember? FindUnknownData(RowNode node) =>
+        node.Shape.Kind == JsonShapeKind.Record && FindUnknown(node).FirstOrDefault(static one => one.HoldsData) is { } property
+            ? new JsonMember(node.Shape.Type, property.Name)
+            : null;
+
     public static bool HasUnknown(RowNode row) => row.SelfAndDescendants().SelectMany(FindUnknown).Any();
 
     /// <summary>

@@ -107,6 +107,24 @@ internal sealed class RowCodec
     public void AddOrigins(object value, ReadOnlySpan<byte> stored, RowMatcher origins) =>
         origins.AddOrigins(Parse(stored), Parse(WriteUnverified(value)).Bind(value));
 
+    /// <summary>Verifies that none of a value's new objects is a copy that loses unknown properties.</summary>
+    /// <param name="value">The value.</param>
+    /// <param name="stored">The row that the value was derived from; empty if there is none.</param>
+    /// <param name="origins">The objects that the transaction has loaded.</param>
+    /// <exception cref="RoundTripException">An object seems to be such a copy.</exception>
+    public void RequireNoCopy(object value, ReadOnlySpan<byte> stored, RowMatcher origins)
+    {
+        var written = Parse(WriteUnverified(value)).Bind(value);
+        var successors = origins.Match(stored.IsEmpty ? null : Parse(stored), written).Select(static pair => pair.Written);
+        foreach (var node in written.SelfAndDescendants().Except(successors.OfType<RowNode>()))
+        {
+            if (node.Instance is { } created)
+            {
+                origins.Copies.RequireOriginal(created, isRow: node == written);
+            }
+        }
+    }
+
     /// <summary>Encodes a new row, and verifies that reading it returns an equal value.</summary>
     /// <exception cref="RoundTripException">It does not. The message names the member, and the remedy.</exception>
     public byte[] Write(object value, RowMatcher? origins = null) =>

@@ -10,6 +10,8 @@ internal sealed class RowMatcher
 {
     private readonly Dictionary<object, RowNode> _origins = new(ReferenceEqualityComparer.Instance);
 
+    public RowCopies Copies { get; } = new();
+
     /// <summary>Remembers the origin of each object of a row, before a handler can change or move them.</summary>
     public void AddOrigins(RowNode stored, RowNode loaded)
     {
@@ -18,6 +20,11 @@ internal sealed class RowMatcher
             if (node?.Instance is { } instance and not ValueType)
             {
                 _origins[instance] = origin;
+            }
+
+            if (node?.Instance is { } read && CarryOver.FindUnknownData(origin) is { } unknown)
+            {
+                Copies.Add(read, unknown);
             }
         }
     }

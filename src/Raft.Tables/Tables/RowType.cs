@@ -141,6 +141,12 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
     /// <summary>Serializes an object like <see cref="Write"/>, even if the replaced row cannot be read or converted.</summary>
     public RowValue? Replace(object value, RowValue replaced, int groupVersion, RowMatcher? origins)
     {
+        // The handler has not read the replaced row, so that cannot be what the object was copied from.
+        if (origins is not null)
+        {
+            Codec.RequireNoCopy(value, stored: [], origins);
+        }
+
         try
         {
             return Write(value, replaced, groupVersion, origins);
@@ -186,6 +192,12 @@ internal sealed class RowType(string owner, Type type, Func<Type, RowCodec> code
         }
 
         var json = Serialize(stored, stage, replaced, origins);
+        if (json is not null && origins is not null)
+        {
+            var predecessor = replaced is { } old && StageOf(old) == stage ? Complete(old) : default;
+            CodecAt(stage).RequireNoCopy(stored, predecessor.Span, origins);
+        }
+
         RowValue? row = json is null ? null : new RowValue(VersionOf(stage), [], json);
         if (stage < _migrations.Count
             && JsonDifference.Find(Codec.Type, Codec.Write(value), Codec.Write(Read((row ?? replaced)!.Value))) is { } lost)

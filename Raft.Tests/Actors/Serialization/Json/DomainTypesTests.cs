@@ -36,6 +36,18 @@ public sealed class DomainTypesTests
 
         Assert.Equal(login with { Scratch = 0, Cache = null }, Stored(login));
         Assert.Equal(login with { Scratch = 0, Cache = null }, Sent(login));
+        Assert.DoesNotContain("Token", System.Text.Json.JsonSerializer.Serialize(login));
+    }
+
+    [Fact]
+    public void Row_must_say_whether_an_ignored_member_is_stored()
+    {
+        var session = new Session("secret", 1);
+
+        var refused = Assert.Throws<NotSupportedException>(() => Stored<List<Session>>([session]));
+
+        Assert.Matches(@"(?s)Session.Secret.*\[JsonInclude\].*\[NotStored\].*Session.Cache", refused.Message);
+        Assert.Equal(session, Sent(session));
     }
 
     [Fact]
@@ -133,9 +145,12 @@ public sealed class DomainTypesTests
         public List<string> Events { get; } = [$"opened {Number}"];
     }
 
-    private sealed record Login([property: JsonIgnore] int User, [property: NotStored] int Scratch)
+    private sealed record Session([property: JsonIgnore] string Secret, [property: Newtonsoft.Json.JsonIgnore] int Cache);
+
+    private sealed record Login([property: JsonIgnore, JsonInclude] int User, [property: NotStored] int Scratch)
     {
         [JsonIgnore]
+        [JsonInclude]
         public string? Token { get; init; }
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]

@@ -89,7 +89,7 @@ internal sealed class ReleaseEdits
             one.Type!.Template = "string";
         }),
         Edit("add an attribute", Properties, one => one.Attribute = _source.Pick(
-            "JsonIgnore", "NotStored", "JsonPropertyName(\"other\")", "JsonRequired", "JsonPropertyOrder(-1)",
+            "JsonIgnore, JsonInclude", "NotStored", "JsonPropertyName(\"other\")", "JsonRequired", "JsonPropertyOrder(-1)",
             "JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)")),
         Edit("format a number", Properties.Where(static one => one.Type!.Template == "int"), one => one.Attribute =
             _source.Pick("JsonConverter(typeof(Negating))", "JsonNumberHandling(JsonNumberHandling.WriteAsString)")),
