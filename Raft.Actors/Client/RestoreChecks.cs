@@ -18,6 +18,9 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
 
     private ImmutableDictionary<(string Address, long DiskBytes), long> _neededBytes = [];
 
+    /// <summary>Whether the operator has accepted any <see cref="RestorePrepared.Doubt"/>.</summary>
+    public bool AcceptsChangedTypes { get; init; }
+
     /// <summary>Requires room for a group's state, in addition to the groups that were checked before.</summary>
     /// <returns>The size of the largest command that all replicas accept, and whether the group may have data.</returns>
     /// <exception cref="RaftRequestException">A replica refused, or no majority responded.</exception>
@@ -42,8 +45,20 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
 
     /// <summary>Waits until the replicas have built the state of a complete upload.</summary>
     /// <exception cref="RaftRequestException">A replica refused, or no majority responded.</exception>
-    public Task PrepareAsync(RaftClient client, long restoreId) =>
-        AskAllAsync<RestorePrepared>(client, new PrepareRestore(restoreId));
+    public async Task PrepareAsync(RaftClient client, long restoreId)
+    {
+        var replicas = await AskAllAsync<RestorePrepared>(client, new PrepareRestore(restoreId)).ConfigureAwait(false);
+        foreach (var (server, prepared) in replicas)
+        {
+            if (prepared.Doubt is { } doubt && !AcceptsChangedTypes)
+            {
+                throw Refused(
+                    $"the release on server {server.Id} could not be deployed on this backup ({doubt}). Restore it into a "
+                    + "release that fits. Or, to hide the data that this release lacks, and to read the defaults of what the "
+                    + "backup lacks, add --accept-changed-types (RestoreOptions.AcceptsChangedTypes in code)");
+            }
+        }
+    }
 
     private static RaftRequestException Refused(string reason) => new(new RestoreRefused(reason, RaftOutcome.NotDone));
 

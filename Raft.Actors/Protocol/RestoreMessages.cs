@@ -137,7 +137,11 @@ internal sealed record PrepareRestore(long RestoreId) : IRaftRequest;
 internal sealed record RestorePreparing(long Progress) : IRaftReply;
 
 /// <summary>The replica's state machine has accepted the new state, and holds it in memory.</summary>
-internal sealed record RestorePrepared : IRaftReply;
+internal sealed record RestorePrepared : IRaftReply
+{
+    /// <summary>Why a deploy of the replica's release would be refused on that state, as after a rename; null if not.</summary>
+    [Key(0)] public string? Doubt { get; init; }
+}
 
 /// <summary>The response to a successful <see cref="BeginRestore"/>.</summary>
 /// <param name="RestoreId">The ID of the restore, which is the index of its first log entry.</param>

@@ -46,6 +46,13 @@ public sealed record RestoreOptions : BackupOptions
     /// </summary>
     public bool SavesReplacedState { get; init; } = true;
 
+    /// <summary>
+    /// Whether to restore tables although a deploy of the running release would be refused on them, as after an undeclared
+    /// rename; false by default. Data that the release lacks is then hidden, and a property that the backup lacks reads as its
+    /// default. A type that would be misread is still refused.
+    /// </summary>
+    public bool AcceptsChangedTypes { get; init; }
+
     /// <summary>Whether to upload and check everything, and then discard it; false by default.</summary>
     public bool IsDryRun { get; init; }
 }

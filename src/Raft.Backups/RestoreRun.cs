@@ -28,7 +28,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
 
     public CancellationToken CancellationToken => token;
 
-    public RestoreChecks Checks { get; } = new(options.RetryTimeout, token);
+    public RestoreChecks Checks { get; } = new(options.RetryTimeout, token) { AcceptsChangedTypes = options.AcceptsChangedTypes };
 
     /// <inheritdoc cref="BackupProgress.Activity" />
     public string Activity { get; set; } = string.Empty;

@@ -116,9 +116,10 @@ internal sealed class ArchiveCommands(ServerOptions options)
         var yes = CommandHelpers.Yes();
         var replace = BackupCommands.Replace();
         var noSave = BackupCommands.NoSave();
+        var acceptTypes = BackupCommands.AcceptChangedTypes();
         var restore = WithTarget(new CliCommand("restore", "Replace the cluster's state with that of a moment")
         {
-            replace, noSave, yes,
+            replace, noSave, acceptTypes, yes,
         });
         return restore.WithAction(async parsed =>
         {
@@ -127,7 +128,9 @@ internal sealed class ArchiveCommands(ServerOptions options)
                 return await PreviewAsync(parsed, TargetOf(parsed));
             }
 
-            var query = TargetOf(parsed, replaced: parsed.GetValue(replace), saves: !parsed.GetValue(noSave));
+            var query = TargetOf(
+                parsed, replaced: parsed.GetValue(replace), saves: !parsed.GetValue(noSave),
+                acceptsTypes: parsed.GetValue(acceptTypes));
             var restored = await BackupCommands.RestoreFromArchiveAsync(options, parsed, $"/archive/restore{query}");
             await BackupCommands.PrintRestoredAsync(options, parsed, restored, "the replayed archive: restored");
             await NameOmittedAsync(parsed, restored.Groups.Select(static group => group.Name));
@@ -191,7 +194,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         return command;
     }
 
-    private string TargetOf(ParseResult parsed, bool requiresTarget = true, string? replaced = null, bool saves = true)
+    private string TargetOf(
+        ParseResult parsed, bool requiresTarget = true, string? replaced = null, bool saves = true, bool acceptsTypes = false)
     {
         var time = ParseTime(_time.Name, parsed.GetValue(_time));
         var index = parsed.GetValue(_index);
@@ -204,7 +208,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
 
         return QueryOf(
             parsed, ("time", time), ("index", $"{index}"), ("timeline", parsed.GetValue(_timeline)), ("replace", replaced),
-            ("no-save", saves ? null : "true"));
+            ("no-save", saves ? null : "true"), ("accept-changed-types", acceptsTypes ? "true" : null));
     }
 
     private string[] GroupsOf(ParseResult parsed) => BackupCommands.TargetsOf(options.UrlsOf(parsed), parsed.All(_groups));

@@ -60,9 +60,10 @@ internal static class BackupCommands
         });
         var replace = Replace();
         var noSave = NoSave();
+        var acceptTypes = AcceptChangedTypes();
         var restore = new CliCommand("restore", "Replace the cluster's state with a backup's")
         {
-            groups, from, replace, noSave, yes,
+            groups, from, replace, noSave, acceptTypes, yes,
         };
         files.WithBackup(restore, async (parsed, file) =>
         {
@@ -74,6 +75,7 @@ internal static class BackupCommands
                 SourceGroup = parsed.GetValue(from),
                 TargetIdentity = parsed.GetValue(replace),
                 SavesReplacedState = !parsed.GetValue(noSave),
+                AcceptsChangedTypes = parsed.GetValue(acceptTypes),
             };
             var codec = files.CodecOf(parsed);
             await using var stored = await BackupFiles.OpenSeekableAsync(file, parsed);
@@ -91,6 +93,9 @@ internal static class BackupCommands
 
     public static Option<bool> NoSave() => new("--no-save") { Description = "Keep no copy of the state that is replaced" };
 
+    public static Option<bool> AcceptChangedTypes() =>
+        new("--accept-changed-types") { Description = "Restore tables even if a property or a table seems to be renamed" };
+
     /// <summary>Verifies a backup, restores it through a server, prints the outcome and returns the exit code.</summary>
     /// <param name="options">The options that name the servers.</param>
     /// <param name="parsed">The command line.</param>
@@ -104,7 +109,8 @@ internal static class BackupCommands
         var isDryRun = restoring.IsDryRun;
         var query = Query(
             [.. restoring.Groups], ("dry-run", isDryRun ? "true" : null), ("from", restoring.SourceGroup),
-            ("replace", restoring.TargetIdentity), ("no-save", restoring.SavesReplacedState ? null : "true"));
+            ("replace", restoring.TargetIdentity), ("no-save", restoring.SavesReplacedState ? null : "true"),
+            ("accept-changed-types", restoring.AcceptsChangedTypes ? "true" : null));
         var backup = await ProgressBar.RunAsync(parsed, "verifying", report => VerifiedBackup.VerifyAsync(
             codec, stored, restoring.SourceGroups, default, pass => new ProgressStream(pass, pass.Length, report)));
         using var servers = options.ServersOf(parsed);

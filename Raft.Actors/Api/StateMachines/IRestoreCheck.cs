@@ -9,4 +9,7 @@ internal interface IRestoreCheck
 {
     /// <summary>Once all blocks are added, returns why this release cannot use the state; null if it can.</summary>
     string? FindConflict();
+
+    /// <summary>Returns why a deploy of this release would be refused on a state without a conflict; null if not.</summary>
+    string? FindDoubt();
 }

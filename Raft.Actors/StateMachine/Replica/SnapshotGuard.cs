@@ -79,6 +79,8 @@ internal sealed class SnapshotGuard(Action<Exception> onDisposeFailed)
 
         public string? FindConflict() => (restore as IRestoreCheck)?.FindConflict();
 
+        public string? FindDoubt() => (restore as IRestoreCheck)?.FindDoubt();
+
         public void Add(ReadOnlyMemory<byte> block) => restore.Add(block);
 
         public void Check() => restore.Check();

@@ -24,6 +24,9 @@ internal sealed class PreparedState(IStateMachineRestore restore) : IDisposable
     /// <summary>Why this release cannot use the state; null if it can, or until it <see cref="IsReady"/>.</summary>
     public string? Conflict => IsReady ? (restore as IRestoreCheck)?.FindConflict() : null;
 
+    /// <inheritdoc cref="RestorePrepared.Doubt"/>
+    public string? Doubt => IsReady ? (restore as IRestoreCheck)?.FindDoubt() : null;
+
     /// <summary>Passes the next bytes to the state machine, and throws if it rejects them.</summary>
     public void Add(ReadOnlyMemory<byte> bytes)
     {

@@ -98,7 +98,7 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
         }
 
         return _prepared is { IsReady: true }
-            ? new RestorePrepared()
+            ? new RestorePrepared { Doubt = _prepared.Doubt }
             : new RestorePreparing(id + Bytes + (_prepared?.BytesRead ?? 0));
     }
 

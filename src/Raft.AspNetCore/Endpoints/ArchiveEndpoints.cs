@@ -137,7 +137,7 @@ internal static class ArchiveEndpoints
     /// </summary>
     private static async Task RestoreAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
-        target.AllowOnly("groups", "time", "index", "timeline", "replace", "no-save");
+        target.AllowOnly("groups", "time", "index", "timeline", "replace", "no-save", "accept-changed-types");
         var moment = MomentOf(target);
         StreamedResponse.Prepare(context, "application/octet-stream");
         var records = new BackupWriter(context.Response.Body);
@@ -148,6 +148,7 @@ internal static class ArchiveEndpoints
             Progress = progress,
             TargetIdentity = TextOf(target, "replace"),
             SavesReplacedState = !BackupEndpoints.IsSet(target, "no-save"),
+            AcceptsChangedTypes = BackupEndpoints.IsSet(target, "accept-changed-types"),
         };
         var aborted = context.RequestAborted;
         var restoring = Task.Run(() => archive.RestoreAsync(moment, options, aborted), CancellationToken.None);

@@ -119,6 +119,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         TargetIdentity = target.Parameter("replace"),
         IsDryRun = target.Parameter("dry-run") is not null,
         SavesReplacedState = !IsSet(target, "no-save"),
+        AcceptsChangedTypes = IsSet(target, "accept-changed-types"),
     };
 
     private async Task WriteAsync(HttpContext context)
@@ -150,7 +151,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {
-        var options = RestoreOptionsOf(Allow(context, "groups", "from", "replace", "dry-run", "no-save"));
+        var options = RestoreOptionsOf(Allow(context, "groups", "from", "replace", "dry-run", "no-save", "accept-changed-types"));
         context.Features.Get<RequestMemory>()?.Reserve(settings.ReadAheadBytes);
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {

@@ -60,7 +60,12 @@ internal sealed class RowSnapshot(IStoreView view) : ICanonicalSnapshot
         /// <summary>Given the complete store, returns why this release cannot use it; null if that is not asked.</summary>
         public Func<IRowStore, string?>? Compare { get; init; }
 
+        /// <summary>Given the complete store, returns why a deploy would be refused on it; null if that is not asked.</summary>
+        public Func<IRowStore, string?>? CheckDeploy { get; init; }
+
         public string? FindConflict() => Compare?.Invoke(_store!);
+
+        public string? FindDoubt() => CheckDeploy?.Invoke(_store!);
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public void Add(ReadOnlyMemory<byte> block)

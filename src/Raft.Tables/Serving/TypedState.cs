@@ -24,7 +24,6 @@ internal sealed class TypedState(
     ReplicaContext replica, AppliedState state, TypedStateMachine machine, OutboxTarget outbox, RowMemory memory)
 {
     private string? _build;
-    private ulong? _stampedBuild;
 
     public TypedStateMachine Machine { get; } = machine;
 
@@ -61,7 +60,7 @@ internal sealed class TypedState(
     {
         if (!HasServed)
         {
-            var build = _stampedBuild ??= Machine.IdentifyBuild(Level.Build);
+            var (build, _) = Machine.ServingRelease ??= (Machine.IdentifyBuild(Level.Build), outbox);
             HasServed = Rows.Stamp?.ServedBuilds.Contains(build) == true;
 
             // A new state has no WriterStamp that could list this build. Its admission counts instead, because a restore may be

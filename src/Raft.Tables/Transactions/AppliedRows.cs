@@ -118,12 +118,15 @@ internal sealed class AppliedRows
     }
 
     /// <param name="findConflict">Returns why this release cannot use data of some schemas, for an operator's restore.</param>
-    public IStateMachineRestore BeginLoad(Func<SchemaCatalog, string?>? findConflict = null)
+    /// <param name="findDoubt">Returns why a deploy would be refused on such data, also for an operator's restore.</param>
+    public IStateMachineRestore BeginLoad(
+        Func<SchemaCatalog, string?>? findConflict = null, Func<IRowReader, SchemaCatalog, string?>? findDoubt = null)
     {
         var loaded = new AppliedRows();
         return new RowSnapshot.Reader(loaded.OnStored, Install)
         {
             Compare = store => findConflict?.Invoke(loaded.Schemas.GetCatalog(store)),
+            CheckDeploy = store => findDoubt?.Invoke(store, loaded.Schemas.GetCatalog(store)),
         };
 
         void Install(IRowStore store)

@@ -32,6 +32,9 @@ public abstract partial class TypedStateMachine
     /// <summary>Sees the transactions in a test; null in production.</summary>
     internal ITransactionObserver? Observer { get; set; }
 
+    /// <summary>The server's <see cref="WriterStamp.Build"/> and its handlers of messages; null outside of a server.</summary>
+    internal (ulong Build, OutboxTarget Outbox)? ServingRelease { get; set; }
+
     /// <summary>The running transaction, or the last one, which refuses any use.</summary>
     private protected Transaction Current => _current ?? throw new InvalidOperationException(
         $"{GetType().Name} uses its state outside of a handler. To start with another state, pass it to the base constructor.");
@@ -108,10 +111,11 @@ public abstract partial class TypedStateMachine
 
     IStateMachineSnapshot IStateMachine.TakeSnapshot() => new RowSnapshot(Rows.Store.TakeView());
 
-    IStateMachineRestore IStateMachine.BeginRestore() => Rows.BeginLoad(catalog =>
-        Compare(catalog, outbox: null).Conflict is { } conflict
+    IStateMachineRestore IStateMachine.BeginRestore() => Rows.BeginLoad(
+        catalog => Compare(catalog, outbox: null).Conflict is { } conflict
             ? $"the running release would misread this backup, so restore it into a cluster of its own release ({conflict})"
-            : null);
+            : null,
+        FindDoubtOfRestore);
 
     void IRestoreObserver.OnEpochStarted(Epoch epoch) => Rows.StartEpoch(epoch);
 
@@ -337,6 +341,13 @@ public abstract partial class TypedStateMachine
         PayloadFormat.Bytes => result.Bytes,
         _ => result with { Bytes = result.Bytes.ToArray() },
     };
+
+    /// <summary>Judges a backup's rows like a deploy. To a build that has served them, its own history is no mistake.</summary>
+    private string? FindDoubtOfRestore(IRowReader rows, SchemaCatalog catalog)
+    {
+        var hasServed = ServingRelease is var (build, _) && WriterStamp.Read(rows)?.ServedBuilds.Contains(build) == true;
+        return (Compare(catalog, ServingRelease?.Outbox) with { Doubt = Schema.FindDoubt(rows) }).For(hasServed);
+    }
 
     private byte[] ReadPage(ReadOnlyMemory<byte> query)
     {

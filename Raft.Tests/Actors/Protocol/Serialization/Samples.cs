@@ -232,6 +232,7 @@ internal static class Samples
         ("PrepareRestore", new PrepareRestore(127)),
         ("RestorePreparing", new RestorePreparing(65_668)),
         ("RestorePrepared", new RestorePrepared()),
+        ("RestorePreparedWithDoubt", new RestorePrepared { Doubt = "renamed" }),
         ("RestoreBegun", new RestoreBegun(127, 65_536)),
         ("RestoreBlockTaken", new RestoreBlockAccepted(127, 65_541)),
         ("SnapshotRestored", new SnapshotRestored(129, 5, 65_541)),
