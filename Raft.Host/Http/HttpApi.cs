@@ -118,7 +118,7 @@ internal static class HttpApi
         foreach (var prefix in prefixes)
         {
             var routes = application.MapGroup(prefix).WithRequiredRole(Role.Read, Role.Write);
-            KeyRoutes.Map(routes, _ => keys);
+            KeyRoutes.Map(routes, _ => new(keys));
             sessions.Map(routes);
         }
     }

@@ -145,14 +145,14 @@ public static class RaftEndpointExtensions
 
     private static void MapKeys(RouteGroupBuilder routes, ApplicationGroups groups)
     {
-        QuotaEndpoints.Map(routes, context => groups.KeysOf(context).Select(context));
+        QuotaEndpoints.Map(routes, context => new(groups.KeysOf(context).Select(context)));
 
         // An application's dictionaries hold its data protection keys, so they need the same role as its tables.
         var guarded = routes.WithRequiredRole(groups.HostMapsKeys ? Role.Read : Role.Operate, Role.Operate);
         guarded.MapGet("/dictionaries", context => groups.KeysOf(context).ListAsync(context));
         if (!groups.HostMapsKeys)
         {
-            KeyRoutes.MapForOperators(guarded, context => groups.KeysOf(context).Select(context));
+            KeyRoutes.MapForOperators(guarded, context => groups.KeysOf(context).SelectByLocationAsync(context));
         }
     }
 

@@ -43,6 +43,9 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     /// <summary>Whether the keys are those of a configuration, which cannot have two that differ only in case.</summary>
     internal bool HoldsSettings { get; init; }
 
+    /// <summary>Throws while the dictionary's keys are in another group; null if there is no such group.</summary>
+    internal Func<CancellationToken, Task>? CheckGroup { get; init; }
+
     /// <inheritdoc />
     public Task<Versioned<TValue>?> GetAsync(
         TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
@@ -55,6 +58,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     /// <inheritdoc />
     public async Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellationToken = default)
     {
+        await RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         var copy = await _store.CopyAsync(_format.Prefix, cancellationToken).ConfigureAwait(false);
         return new(
             copy.Entries.ToDictionary(entry => _format.ReadKey(entry.Key), entry => _format.ReadValue(entry.Key, entry.Value)),
@@ -101,6 +105,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     {
         var milliseconds = KeyValueCommand.ToMilliseconds(timeToLive);
         var renewal = KeyValueCommand.Renew(_format.WriteKey(key), milliseconds, KeyValueCondition.Of(ifVersion));
+        await RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         return (await _store.RenewAsync(renewal, cancellationToken).ConfigureAwait(false)).Kind == KeyValueResultKind.Committed;
     }
 
@@ -119,6 +124,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     public async Task<bool> RemoveAsync(TKey key, CancellationToken cancellationToken = default)
     {
         var command = KeyValueCommandCodec.Encode(KeyValueCommand.Delete(_format.WriteKey(key)));
+        await RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         return (await _store.ApplyAsync(command, cancellationToken).ConfigureAwait(false)).Existed;
     }
 
@@ -130,6 +136,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         var transaction = new DictionaryTransaction<TKey, TValue>(_format);
         build(transaction);
         var command = transaction.Encode();
+        await RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         if (HoldsSettings)
         {
             await RefuseSecondSpellingAsync(transaction.SetKeys, transaction.RemovedKeys, cancellationToken)
@@ -170,6 +177,10 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(quotaBytes);
         return _store.ApplyAsync(KeyValueQuota.CreateRequest(quotaBytes), cancellationToken);
     }
+
+    /// <summary>Runs <see cref="CheckGroup"/>. Every request for keys must wait for it.</summary>
+    internal Task RequireGroupAsync(CancellationToken cancellationToken) =>
+        CheckGroup?.Invoke(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Creates the command that increments a key.</summary>
     internal KeyIncrement CreateIncrement(TKey key, long delta, TimeSpan? timeToLive) =>
@@ -218,6 +229,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     private async IAsyncEnumerable<DictionaryChange<TKey, TValue>> DecodeChangesAsync(
         IAsyncEnumerable<ImmutableArray<KeyChange>> batches, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        await RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         await foreach (var batch in batches.WithCancellation(cancellationToken).ConfigureAwait(false))
         {
             for (var i = 0; i < batch.Length; i++)
@@ -238,6 +250,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     {
         var stored = _format.WriteKey(key);
         var read = new Read(KeyValueQuery.Get(stored).Encode(), consistency) { MaxStaleness = maxStaleness };
+        await RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         var (found, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, cancellationToken).ConfigureAwait(false);
         TimeSpan? timeToLive = found.TimeToLive is { } left ? TimeSpan.FromMilliseconds(left) : null;
         return found.Exists ? new(_format.ReadValue(stored, found.Bytes), found.Version) { TimeToLive = timeToLive } : null;
@@ -262,6 +275,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         TKey key, KeyValueCommand put, long? version, bool wasRead, CancellationToken cancellationToken)
     {
         var command = PermanentPuts.CreateRequest(put);
+        await RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         if (HoldsSettings)
         {
             await RefuseSecondSpellingAsync([key], [], cancellationToken).ConfigureAwait(false);

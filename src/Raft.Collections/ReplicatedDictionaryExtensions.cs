@@ -48,6 +48,7 @@ public static class ReplicatedDictionaryExtensions
             Min = long.CreateSaturating(TValue.MinValue),
             Max = long.CreateSaturating(TValue.MaxValue),
         };
+        await replicated.RequireGroupAsync(cancellationToken).ConfigureAwait(false);
         var result = await new KeyValueClient(replicated.Client).IncrementAsync(increment, timeout: null, cancellationToken)
             .ConfigureAwait(false);
         return result.Kind == KeyValueResultKind.Incremented

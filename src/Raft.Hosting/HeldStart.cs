@@ -11,7 +11,7 @@ namespace Raft.Hosting;
 
 /// <summary>
 /// Starts a host's web server ahead of its other services, while those wait for the shared settings of a group that in turn
-/// waits for <c>raftctl init</c> or a restore. Until the host has started, it serves only what it would in rescue mode.
+/// waits for <c>raftctl init</c>, a restore or an import. Until the host has started, it serves only what rescue mode would.
 /// </summary>
 /// <param name="services">The host's container.</param>
 /// <param name="sharedSettings">The sources that the web server must start without.</param>
@@ -22,6 +22,9 @@ internal sealed partial class HeldStart(
     private const string Waits =
         "the application has not started, because the group of its shared settings waits for 'raftctl init' or a restore";
 
+    private const string HasMoved =
+        "the application has not started, because its shared settings are still in another group; its log says how to move them";
+
     // Anybody may read this, so only the log names the setting.
     private const string NeedsRestart =
         "the application has not started, because its web server has missed a shared setting; restart it after the restore";
@@ -29,12 +32,13 @@ internal sealed partial class HeldStart(
     private int _isTried;
 
     /// <summary>Starts the web server if a group waits, unless the host has none with Raft's endpoints. Idempotent.</summary>
-    public async Task AdmitOperatorAsync(string group, CancellationToken cancellationToken)
+    public async Task AdmitOperatorAsync(string dictionary, string group, CancellationToken cancellationToken)
     {
         var runtime = services.GetRequiredService<RaftRuntime>();
         var timeout = runtime.Builder.HealthOptions.Timeout;
+        var hasMoved = runtime.LocationOfDictionary(dictionary)?.FormerGroup is not null;
         if (_isTried == 1 || runtime.IsClientOnly || RescueMode.Policy is null
-            || !await new ServerHealth(runtime.ActorSystem, group).IsWaitingAsync(timeout, cancellationToken)
+            || !(hasMoved || await new ServerHealth(runtime.ActorSystem, group).IsWaitingAsync(timeout, cancellationToken))
             || Interlocked.Exchange(ref _isTried, 1) == 1)
         {
             return;
@@ -52,7 +56,7 @@ internal sealed partial class HeldStart(
 
         var health = ProcessHealth.Of(runtime.ActorSystem);
         var server = all[at];
-        health.HeldStart = Waits;
+        health.HeldStart = hasMoved ? HasMoved : Waits;
         foreach (var source in sharedSettings)
         {
             source.RecordEarlyReads();

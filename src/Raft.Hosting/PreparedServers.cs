@@ -29,6 +29,7 @@ internal sealed class PreparedServers : IDisposable
             : [.. settings.Builder.Groups.Select(group => group.Prepare(settings))];
         if (!settings.IsClientOnly)
         {
+            DictionaryLists.Check(settings);
             RenamedGroups.Check(settings);
             _storage = RaftStorage.Open(settings.Config);
         }
@@ -94,6 +95,11 @@ internal sealed class PreparedServers : IDisposable
                 + "cannot reach it; pass the name of AddAkka to UseApplicationActorSystem, and use it in full addresses");
         }
 
+        if (_storage is not null)
+        {
+            RecordDictionaries(system);
+        }
+
         foreach (var start in _servers)
         {
             start(system);
@@ -124,6 +130,20 @@ internal sealed class PreparedServers : IDisposable
         for (; failure is not null; failure = failure.InnerException)
         {
             yield return failure;
+        }
+    }
+
+    private void RecordDictionaries(ActorSystem system)
+    {
+        try
+        {
+            DictionaryLists.Record(_settings);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // A server must start on a full disk, so that data can be deleted.
+            Logging.GetLogger(system, typeof(PreparedServers)).Warning(
+                "Failed to record the groups of the dictionaries, and tries again at the next start: {Reason}", failure.Message);
         }
     }
 

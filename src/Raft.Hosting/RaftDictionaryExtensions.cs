@@ -73,6 +73,8 @@ public static class RaftDictionaryExtensions
         var source = new ReplicatedConfigurationProvider();
         configuration.Add(source);
         services.AddSingleton(source).Replace(ServiceDescriptor.Singleton(typeof(IOptions<>), typeof(SharedSettingsOptions<>)));
+        services.Replace(ServiceDescriptor.Transient(typeof(IOptionsFactory<>), typeof(SharedSettingsFactory<>)));
+        services.TryAddSingleton(provider => new RenamedSettings(provider, services));
         services.AddDictionaryFollower(name, group, delaysStart: !optional, (provider, copy, _) =>
         {
             source.Replace(copy, provider.GetRequiredService<ILogger<ReplicatedConfigurationProvider>>());
@@ -93,6 +95,7 @@ public static class RaftDictionaryExtensions
         return new ReplicatedDictionary<TKey, TValue>(runtime.ClientOfDictionary(name), name)
         {
             HoldsSettings = runtime.Builder.SharedSettingsNames.Contains(name),
+            CheckGroup = runtime.LocationOfDictionary(name) is { } location ? location.RequireAsync : null,
         };
     }
 }

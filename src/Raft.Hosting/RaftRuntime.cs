@@ -8,6 +8,7 @@ using Raft.Actors.Client;
 using Raft.Actors.Startup;
 using Raft.Backups;
 using Raft.Backups.Stores;
+using Raft.Hosting.Dictionaries;
 using Raft.Hosting.Health;
 using Raft.Locks;
 
@@ -23,6 +24,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, Lazy<RaftClient>> _clients = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, DictionaryLocation?> _locations = new(StringComparer.Ordinal);
     private readonly Lazy<CoordinationClient> _locks;
     private readonly List<object?> _services = [];
     private readonly Lock _stopGate = new();
@@ -233,6 +235,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
     }
 
+    /// <summary>Returns the check of a dictionary's group; null if no other group holds dictionaries.</summary>
+    internal DictionaryLocation? LocationOfDictionary(string name) => _locations.GetOrAdd(name, LocateDictionary);
+
     /// <summary>
     /// Creates an additional lock client, which is a separate lock owner with its own time to live. The caller must stop it.
     /// </summary>
@@ -261,6 +266,18 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     private GroupDefinition Require(string group) => Builder.FindGroup(group) ?? throw new InvalidOperationException(
         $"The Raft builder has no group '{group}', "
         + $"only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
+
+    private DictionaryLocation? LocateDictionary(string name)
+    {
+        var own = ClientOfDictionary(name);
+        RaftClient[] others =
+            [.. Builder.Dictionaries.Select(static one => one.Group).Except([own.Settings.Group]).Select(GetClient)];
+        return others is [] ? null : new DictionaryLocation(name, own, others, IsNewAsync);
+
+        async Task<bool> IsNewAsync(RaftClient other) => !IsClientOnly
+            && await new ServerHealth(ActorSystem, other.Settings.Group)
+                .IsNewAsync(Builder.HealthOptions.Timeout, CancellationToken.None).ConfigureAwait(false);
+    }
 
     private GroupBackup BackupOf(GroupDefinition group) => new(ActorSystem, group.Name, () => GetClient(group.Name))
     {

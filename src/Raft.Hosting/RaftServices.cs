@@ -91,11 +91,12 @@ internal static class RaftServices
         services.AddSingleton<IHostedService>(provider => new DictionaryWatchService(
             provider.GetRequiredKeyedService<RaftClient>(group),
             name,
+            provider.GetRequiredService<RaftRuntime>().LocationOfDictionary(name),
             delaysStart,
             async stopping =>
                 await RaftHealthCheck.FindPendingBootstrapAsync(provider.GetRequiredService<RaftRuntime>(), group, stopping)
                     is not null,
-            stopping => provider.GetRequiredService<HeldStart>().AdmitOperatorAsync(group, stopping),
+            stopping => provider.GetRequiredService<HeldStart>().AdmitOperatorAsync(name, group, stopping),
             stopping => provider.GetRequiredService<HeldStart>().RequireCurrentSettingsAsync(stopping),
             (copy, stopping) => changed(provider, copy, stopping),
             provider,

@@ -3,6 +3,7 @@ namespace Raft;
 /// <summary>
 /// Declares that a type no longer has a property, and that its stored values may be discarded. Without this declaration, a
 /// row keeps an unknown property, and a command in which one holds data is refused, because it may belong to a newer release.
+/// A dictionary's value or a section of shared settings that also lacks a property is refused, because it may have been renamed.
 /// </summary>
 /// <param name="name">The property's name in JSON. It is case-sensitive, and must never be used for another property.</param>
 /// <remarks>

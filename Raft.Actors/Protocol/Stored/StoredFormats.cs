@@ -33,6 +33,10 @@ internal static class StoredFormats
     public static readonly StoredFormat GroupList =
         new("the list of a server's groups", oldest: 1, written: 1) { IsImplicit = true };
 
+    /// <summary>DictionaryLists in Raft.Hosting. A release that does not know the file leaves it alone.</summary>
+    public static readonly StoredFormat DictionaryList =
+        new("the list of a group's dictionaries", oldest: 1, written: 1) { IsImplicit = true };
+
     /// <summary>DatabaseMarker.</summary>
     public static readonly StoredFormat DatabaseMarker =
         new("the marker of a PostgreSQL journal", oldest: 1, written: 1) { IsImplicit = true };

@@ -80,6 +80,9 @@ internal sealed class JsonShape
     /// <summary>The properties of a record, by their names in JSON.</summary>
     public Dictionary<string, JsonShape> Properties { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The names of those <see cref="Properties"/> that are written. A constructor may take others.</summary>
+    public List<string> WrittenProperties { get; } = [];
+
     /// <summary>The JSON of each property's <see cref="MissingValueAttribute"/>, by the property's name.</summary>
     public Dictionary<string, string> MissingValues { get; } = new(StringComparer.Ordinal);
 
@@ -151,6 +154,11 @@ internal sealed class JsonShape
         {
             shape.Properties[property.Name] =
                 JsonRules.OwnConverterOf(property) is null ? ShapeOf(property.PropertyType) : OfConverted(property);
+            if (property.Get is not null)
+            {
+                shape.WrittenProperties.Add(property.Name);
+            }
+
             if (Json.MissingValues.Find(info, property) is { } missing)
             {
                 shape.MissingValues[property.Name] = missing;

@@ -33,6 +33,7 @@ internal ref struct JsonUsage
     private Utf8JsonReader _reader;
     private HashSet<JsonMember>? _found;
     private bool _hasFoundUnknown;
+    private bool _mayHaveUnknownName;
 
     // The innermost property that is being scanned, and the one that held the first unknown member.
     private JsonMember? _property;
@@ -65,8 +66,16 @@ internal ref struct JsonUsage
     /// Returns the first property whose data this release would lose by reading and rewriting the value, or null. An unknown
     /// enum member is kept as a number.
     /// </summary>
-    public static JsonMember? FindLost(ReadOnlySpan<byte> json, JsonShape shape) =>
-        new JsonUsage(json, Goal.Lost).Scan(shape)?.Single();
+    public static JsonMember? FindLost(ReadOnlySpan<byte> json, JsonShape shape) => FindLost(json, shape, out _);
+
+    /// <summary>Also reports whether the value may have any property that this release lacks, even an unused one.</summary>
+    public static JsonMember? FindLost(ReadOnlySpan<byte> json, JsonShape shape, out bool mayHaveUnknownName)
+    {
+        var usage = new JsonUsage(json, Goal.Lost);
+        var lost = usage.Scan(shape)?.Single();
+        mayHaveUnknownName = usage._mayHaveUnknownName;
+        return lost;
+    }
 
     /// <summary>Describes the first enum member or derived type that this release lacks, or returns null.</summary>
     public static string? FindUnreadable(ReadOnlySpan<byte> json, JsonShape shape)
@@ -180,10 +189,12 @@ internal ref struct JsonUsage
 
             if (name == MissingProperties.Nulls)
             {
+                _mayHaveUnknownName = true;
                 _reader.Skip();
                 continue;
             }
 
+            _mayHaveUnknownName |= property is null && !shape.RemovedProperties.Contains(name);
             ScanProperty(shape, name, property, defaults);
         }
     }

@@ -35,9 +35,10 @@ public sealed class RecordedDepotTests
         var (written, recorded) = (await StoredSamples.OfDirectoryAsync(directory.Path), await StoredSamples.OfAsync(recording));
         Assert.Empty(written.Unclaimed);
 
-        // 0.3.0 has no record of the archive, and 0.4.0 no list of groups. They ignore those files.
+        // 0.3.0 has no record of the archive, and 0.4.0 no lists of groups and dictionaries. They ignore those files.
         recorded.Versions.Add((StoredFormats.ArchiveRecord, StoredFormats.ArchiveRecord.Oldest));
         recorded.Versions.Add((StoredFormats.GroupList, StoredFormats.GroupList.Oldest));
+        recorded.Versions.Add((StoredFormats.DictionaryList, StoredFormats.DictionaryList.Oldest));
         Assert.Subset(recorded.Versions, written.Versions);
     }
 

@@ -56,7 +56,8 @@ public sealed class RecordedFilesTests
         """;
 
     /// <summary>The formats that the next recording must have a sample of.</summary>
-    private static readonly StoredFormat[] NewerThanAllRecordings = [StoredFormats.GroupList, StoredFormats.Clocks];
+    private static readonly StoredFormat[] NewerThanAllRecordings =
+        [StoredFormats.GroupList, StoredFormats.DictionaryList, StoredFormats.Clocks];
 
     [Fact]
     public void Recordings_are_unchanged()

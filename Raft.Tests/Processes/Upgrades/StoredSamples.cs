@@ -120,6 +120,9 @@ internal sealed class StoredSamples
             case GroupList.FileName:
                 AddImplicit(StoredFormats.GroupList);
                 break;
+            case Raft.Hosting.DictionaryLists.FileName:
+                AddImplicit(StoredFormats.DictionaryList);
+                break;
             case "database":
                 AddImplicit(StoredFormats.DatabaseMarker);
                 break;

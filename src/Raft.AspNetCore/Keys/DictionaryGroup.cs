@@ -22,6 +22,9 @@ internal sealed class DictionaryGroup(RaftRuntime runtime, string group, Endpoin
     public override IReadOnlyList<DictionaryDefinition> Dictionaries { get; } =
         [.. runtime.Builder.Dictionaries.Where(dictionary => dictionary.Group == group)];
 
+    /// <inheritdoc cref="RaftRuntime.LocationOfDictionary"/>
+    public DictionaryLocation? LocationOf(string dictionary) => runtime.LocationOfDictionary(dictionary);
+
     public override async Task<GatewayResponse> ReadAsync(HttpContext context, Read read, Deadline deadline)
     {
         try

@@ -2,6 +2,9 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Keys;
 
+/// <summary>Returns the group that a request for keys means.</summary>
+internal delegate ValueTask<KeyGroup> KeyGroupResolver(HttpContext context);
+
 /// <summary>Finds the group of keys that a request means. It never guesses among an application's groups.</summary>
 /// <param name="all">The groups of the process that hold keys. Raft.Host's default group is first.</param>
 /// <param name="group">The group that the request's path names, or null.</param>
@@ -31,6 +34,41 @@ internal readonly struct KeyGroupSelection(KeyGroup[] all, string? group)
         var scope = group is null ? "this process" : $"group '{group}'";
         return Array.Find(candidates, store => store.Dictionaries!.Any(dictionary => dictionary.Name == name))
             ?? throw NotFound($"{scope} has no dictionary '{RequestTarget.Truncate(name)}'; there are {Describe(all)}");
+    }
+
+    /// <summary>
+    /// Selects like <see cref="Select"/>, unless the dictionary still has keys in a former group. Then the request must name that
+    /// group, or be a list, which reads it by default, or an import.
+    /// </summary>
+    /// <exception cref="RequestRefusedException">No group fits, several do, or the keys must be moved first.</exception>
+    public async ValueTask<KeyGroup> SelectByLocationAsync(HttpContext context)
+    {
+        var route = (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText ?? string.Empty;
+        var name = KeyRequest.ReadDictionaryName(context);
+        var owner = all.OfType<DictionaryGroup>().FirstOrDefault(store => store.Dictionaries.Any(known => known.Name == name));
+        if (owner?.LocationOf(name!) is not { } location || route.EndsWith("/import", StringComparison.Ordinal))
+        {
+            return Select(context);
+        }
+
+        var refusal = group is not null && group != owner.Group
+            ? await location.CheckAsync().WaitAsync(context.RequestAborted)
+            : await location.FindRefusalAsync(context.RequestAborted);
+        if (refusal is null)
+        {
+            return Select(context);
+        }
+
+        var isList = HttpMethods.IsGet(context.Request.Method) && route.EndsWith("/kv", StringComparison.Ordinal)
+            && context.Features.GetRequired<RequestTargetFeature>().Target.Key is null;
+        if (location.FormerGroup is { } former && (group == former || (group is null && isList)))
+        {
+            return all.First(store => store.Group == former);
+        }
+
+        var selected = Select(context);
+        var status = refusal.IsPermanent ? StatusCodes.Status409Conflict : StatusCodes.Status503ServiceUnavailable;
+        return isList && group is not null ? selected : throw new RequestRefusedException(status, refusal.Message);
     }
 
     /// <summary>Responds to <c>GET /dictionaries</c>.</summary>

@@ -38,9 +38,9 @@ internal sealed class KeyRequest
     public byte[] Dictionary { get; }
 
     /// <summary>Creates an endpoint that reports a failed read or command as an error response.</summary>
-    public static RequestDelegate Serve(Func<HttpContext, KeyGroup> resolve, Func<KeyRequest, Task> endpoint) => async context =>
+    public static RequestDelegate Serve(KeyGroupResolver resolve, Func<KeyRequest, Task> endpoint) => async context =>
     {
-        var group = resolve(context);
+        var group = await resolve(context);
         try
         {
             await endpoint(new KeyRequest(context, group));

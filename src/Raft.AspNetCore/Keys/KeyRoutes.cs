@@ -8,7 +8,7 @@ internal static class KeyRoutes
     /// <summary>The route of one key and of several. Raft.Host also rewrites <c>/kv/{key}</c> to it.</summary>
     public const string Path = "/kv";
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, KeyGroup> resolve)
+    public static void Map(IEndpointRouteBuilder routes, KeyGroupResolver resolve)
     {
         routes.MapMethods(Path, [HttpMethods.Get, HttpMethods.Head], Either(KeyEndpoints.GetAsync, RangeEndpoints.ListAsync));
         routes.MapPut(Path, KeyRequest.Serve(resolve, KeyEndpoints.PutAsync));
@@ -23,7 +23,7 @@ internal static class KeyRoutes
     }
 
     /// <summary>Maps the endpoints in an application, whose middleware may have rewritten a key in the path.</summary>
-    public static void MapForOperators(IEndpointRouteBuilder routes, Func<HttpContext, KeyGroup> resolve)
+    public static void MapForOperators(IEndpointRouteBuilder routes, KeyGroupResolver resolve)
     {
         Map(routes, resolve);
         string[] methods = [HttpMethods.Get, HttpMethods.Put, HttpMethods.Patch, HttpMethods.Post, HttpMethods.Delete];

@@ -12,7 +12,7 @@ internal static class QuotaEndpoints
 {
     private const string SizeParameter = "size";
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, KeyGroup> resolve)
+    public static void Map(IEndpointRouteBuilder routes, KeyGroupResolver resolve)
     {
         var operated = routes.WithRequiredRole(Role.Read, Role.Operate);
         operated.MapGet("/quota", KeyRequest.Serve(resolve, GetAsync));

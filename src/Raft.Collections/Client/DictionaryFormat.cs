@@ -62,18 +62,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
     public static bool HasReadIncompleteValue => _hasReadIncompleteValue;
 
     /// <summary>Returns a property whose data would be lost if this release rewrote a stored value, or null.</summary>
-    public JsonMember? FindLostProperty(ReadOnlyMemory<byte> value)
-    {
-        try
-        {
-            return MayHaveProperties ? JsonUsage.FindLost(value.Span, _json!) : null;
-        }
-        catch (Exception cause) when (cause is JsonException or InvalidOperationException)
-        {
-            // No release wrote this value, and overwriting it is the way to correct it.
-            return null;
-        }
-    }
+    public JsonMember? FindLostProperty(ReadOnlyMemory<byte> value) => Compare(value).Lost;
 
     public byte[] WriteKey(TKey key)
     {
@@ -115,22 +104,32 @@ internal sealed class DictionaryFormat<TKey, TValue>
         }
     }
 
-    /// <summary>Deserializes a value.</summary>
-    /// <exception cref="InvalidDataException">The value was written with a different type.</exception>
+    /// <summary>Deserializes a value for the application, and remembers if writing it back would lose data.</summary>
+    /// <exception cref="InvalidDataException">The value was written with a different type, or a property was renamed.</exception>
     public TValue ReadValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
-        var read = Deserialize(key, value);
-        if (FindLostProperty(value) is { } lost)
+        var read = Deserialize(key, value, out var lost);
+        if (lost is { } property)
         {
             _hasReadIncompleteValue = true;
-            IncompleteValues.AddOrUpdate(read, lost.DescribeUnknown());
+            IncompleteValues.AddOrUpdate(read, property.DescribeUnknown());
         }
 
         return read;
     }
 
-    public TValue Deserialize(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
+    /// <summary>Deserializes a value, and returns its <see cref="FindLostProperty"/>.</summary>
+    /// <inheritdoc cref="ReadValue" path="/exception"/>
+    public TValue Deserialize(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, out JsonMember? lost)
     {
+        // This comes first, because a constructor may reject the default of a renamed property, with a less helpful error.
+        (lost, var rename) = Compare(value);
+        if (rename is not null)
+        {
+            throw new InvalidDataException($"A value of '{_name}' was not read, because {rename}.")
+                .WithKey(Encoding.UTF8.GetString(key.Span));
+        }
+
         try
         {
             return _json is not null
@@ -140,6 +139,26 @@ internal sealed class DictionaryFormat<TKey, TValue>
         catch (Exception cause) when (cause is JsonException or NotSupportedException or DecoderFallbackException)
         {
             throw Unreadable("value", key, typeof(TValue), cause);
+        }
+    }
+
+    /// <summary>Compares a value's properties with the type's. One pass suffices unless the value has an unknown one.</summary>
+    private (JsonMember? Lost, string? Rename) Compare(ReadOnlyMemory<byte> value)
+    {
+        if (!MayHaveProperties)
+        {
+            return default;
+        }
+
+        try
+        {
+            var lost = JsonUsage.FindLost(value.Span, _json!, out var mayHaveUnknownName);
+            return (lost, mayHaveUnknownName ? RenamedProperties.Find(value, _json!) : null);
+        }
+        catch (Exception cause) when (cause is JsonException or InvalidOperationException)
+        {
+            // No release wrote this value. Deserializing it reports that, and overwriting it is the way to correct it.
+            return default;
         }
     }
 

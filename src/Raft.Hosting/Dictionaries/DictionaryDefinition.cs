@@ -55,7 +55,7 @@ internal sealed record DictionaryDefinition(
     {
         try
         {
-            return format.Deserialize(key, value) is null ? "it is null" : null;
+            return format.Deserialize(key, value, out _) is null ? "it is null" : null;
         }
         catch (Exception invalid) when (invalid is not OutOfMemoryException)
         {

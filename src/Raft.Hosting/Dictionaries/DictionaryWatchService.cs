@@ -11,6 +11,7 @@ namespace Raft.Hosting.Dictionaries;
 /// </summary>
 /// <param name="client">The client of the dictionary's group.</param>
 /// <param name="name">The dictionary's name.</param>
+/// <param name="location">The check that the dictionary's keys are in that group; null if it needs none.</param>
 /// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
 /// <param name="isInFirstRollout">Returns whether <c>raft.ready-before-bootstrap</c> excuses the group for now.</param>
 /// <param name="admitOperator">Lets an operator reach the process if the group waits for one.</param>
@@ -19,7 +20,8 @@ namespace Raft.Hosting.Dictionaries;
 /// <param name="services">The host's container, which the callback uses.</param>
 /// <param name="logger">The logger.</param>
 internal sealed partial class DictionaryWatchService(
-    RaftClient client, string name, bool delaysStart, Func<CancellationToken, Task<bool>> isInFirstRollout,
+    RaftClient client, string name, DictionaryLocation? location, bool delaysStart,
+    Func<CancellationToken, Task<bool>> isInFirstRollout,
     Func<CancellationToken, Task> admitOperator, Func<CancellationToken, Task> mayStart,
     Func<KeyValueCopy, CancellationToken, Task> onChanged, IServiceProvider services, ILogger logger)
     : BackgroundService, IHostedLifecycleService
@@ -36,7 +38,7 @@ internal sealed partial class DictionaryWatchService(
         while (delaysStart && !_firstNotification.Task.IsCompleted)
         {
             // The group forms only once the deploy has passed this process, and until then it has no keys to miss.
-            if (await isInFirstRollout(cancellationToken).ConfigureAwait(false))
+            if (await IsExcusedAsync(cancellationToken).ConfigureAwait(false))
             {
                 LogFirstRollout(logger, name);
                 return;
@@ -77,6 +79,7 @@ internal sealed partial class DictionaryWatchService(
         {
             try
             {
+                await (location?.RequireAsync(stoppingToken) ?? Task.CompletedTask).ConfigureAwait(false);
                 await foreach (var _ in store.FollowAsync(prefix, copy, stoppingToken).ConfigureAwait(false))
                 {
                     await NotifyAsync(copy, stoppingToken).ConfigureAwait(false);
@@ -91,7 +94,7 @@ internal sealed partial class DictionaryWatchService(
             {
                 // The start must not wait for long after an operator has opened the group, and it logs its own wait.
                 var isStarting = delaysStart && !_firstNotification.Task.IsCompleted && !failed.IsPermanent;
-                if (isStarting || await isInFirstRollout(stoppingToken).ConfigureAwait(false))
+                if (isStarting || await IsExcusedAsync(stoppingToken).ConfigureAwait(false))
                 {
                     await Task.Delay(RolloutPollInterval, stoppingToken).ConfigureAwait(false);
                     continue;
@@ -119,6 +122,10 @@ internal sealed partial class DictionaryWatchService(
 
     [LoggerMessage(LogLevel.Error, "The application rejected the current contents of dictionary '{Name}'; correct them")]
     private static partial void LogRefused(ILogger logger, string name, Exception cause);
+
+    // A dictionary that has moved into the new group does have keys to miss.
+    private async Task<bool> IsExcusedAsync(CancellationToken stopping) => await isInFirstRollout(stopping).ConfigureAwait(false)
+        && (location is null || await location.FindRefusalAsync(stopping).ConfigureAwait(false) is null);
 
     private async Task NotifyAsync(KeyValueCopy copy, CancellationToken stopping)
     {

@@ -15,9 +15,17 @@ internal sealed partial class ReplicatedConfigurationProvider : ConfigurationPro
 {
     private volatile bool _isLoaded;
     private volatile ConcurrentDictionary<string, bool>? _readEarly;
+    private volatile string[] _inheritedKeys = [];
+    private (long ListedAt, long NewestVersion) _previous;
 
     /// <summary>Whether the dictionary has been read.</summary>
     public bool IsLoaded => _isLoaded;
+
+    /// <summary>
+    /// The settings that the start or a restore has found, and that still exist. One that is added later cannot be left from a
+    /// property that this release has renamed, and is usually meant for the next release.
+    /// </summary>
+    public IReadOnlyList<string> InheritedKeys => _inheritedKeys;
 
     public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
 
@@ -35,12 +43,14 @@ internal sealed partial class ReplicatedConfigurationProvider : ConfigurationPro
     public override bool TryGet(string key, out string? value)
     {
         Record(key);
+        SettingReads.Current?.OnValue(key);
         return base.TryGet(key, out value);
     }
 
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
         Record(parentPath);
+        SettingReads.Current?.OnSection(parentPath);
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
@@ -60,6 +70,10 @@ internal sealed partial class ReplicatedConfigurationProvider : ConfigurationPro
             }
         }
 
+        // After a restore, the keys are listed anew, and all have new versions.
+        var isRestored = copy.Index != _previous.ListedAt && copy.Entries.All(entry => entry.Version > _previous.NewestVersion);
+        _previous = (copy.Index, copy.Entries.Select(static entry => entry.Version).DefaultIfEmpty().Max());
+        _inheritedKeys = !_isLoaded || isRestored ? [.. data.Keys] : Array.FindAll(_inheritedKeys, data.ContainsKey);
         Data = data;
         _isLoaded = true;
         OnReload();

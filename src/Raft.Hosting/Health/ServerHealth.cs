@@ -101,6 +101,10 @@ internal sealed class ServerHealth(ActorSystem system, string group)
     public async Task<bool> IsExcusedUntilBootstrapAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         Process.IsReadyBeforeBootstrap && (await CheckReadinessAsync(timeout, cancellationToken)).IsExcused;
 
+    /// <summary>Returns whether the group has not had a leader yet, or waits for an operator.</summary>
+    public async Task<bool> IsNewAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        await AskStatusAsync(timeout, cancellationToken) is RaftStatus status && IsNew(status);
+
     /// <summary>Returns whether the group waits for an operator, with no excuse in sight.</summary>
     public async Task<bool> IsWaitingAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         await AskStatusAsync(timeout, cancellationToken) is RaftStatus { Configuration.IsWaiting: true } status
