@@ -95,6 +95,18 @@ public sealed class ChangedReleaseTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Empty_dictionary_serves_while_an_added_group_does_not()
+    {
+        await StartAsync(static raft => raft.AddDictionary<string, long>("stock"));
+        await StartWithoutInitAsync(
+            static raft => raft.AddDictionary<string, long>("stock").AddDictionary<string, long>("other", "added"),
+            $"Groups:added:Storage:Directory={_directory["elsewhere"]}");
+
+        Assert.Null(await Runtime.GetDictionary<string, long>("stock").GetAsync("tea"));
+        Assert.Equal(["added"], await Runtime.InitializeAsync(new() { Force = true }));
+    }
+
+    [Fact]
     public async Task Release_that_moves_a_dictionary_and_drops_its_group_does_not_start()
     {
         await StartAsync(static raft => raft.AddDictionary<string, long>("stock", "own").AddDictionary<string, long>("other"));
