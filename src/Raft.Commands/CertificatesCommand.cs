@@ -97,6 +97,10 @@ internal static class CertificatesCommand
                     $"created the certificate authority of group {string.Join(" and ", arguments.Groups)}; back up "
                     + $"{arguments.AuthorityDirectory}, and do not copy it to the servers");
             }
+            else
+            {
+                directory.RequireSameCluster(arguments.Owners.RemoveAll(static owner => !owner.IsServer));
+            }
 
             foreach (var owner in arguments.Owners)
             {

@@ -8,7 +8,8 @@ namespace Raft.Actors.Storage.Files;
 /// <summary>
 /// Creates every file and directory that may hold replicated data, closed to other users and without following a symbolic link.
 /// On Unix they get the modes 0600 and 0700. On Windows a server's directory and a backup admit only their creator, SYSTEM and
-/// the administrators; what is inside the directory inherits that, so that an administrator's command locks no server out.
+/// the administrators; what is inside the directory inherits that, so that an administrator's command locks no server out. A
+/// file in a directory that is open to all users inherits nothing.
 /// </summary>
 internal static class PrivateFiles
 {
@@ -16,12 +17,17 @@ internal static class PrivateFiles
     private const UnixFileMode OwnerDirectory = OwnerFile | UnixFileMode.UserExecute;
     private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
+    [SupportedOSPlatform("windows")]
+    private const InheritanceFlags Everything = InheritanceFlags.ContainerInherit | InheritanceFlags.ObjectInherit;
+
     /// <summary>Creates a new, unbuffered file in a server's directory.</summary>
     /// <param name="path">The file's path.</param>
     /// <param name="isPublic">Whether it gets the process's default permissions instead, like a certificate.</param>
     /// <exception cref="IOException">The path exists, if only as a link.</exception>
     public static FileStream Create(string path, bool isPublic = false) =>
-        Open(path, FileMode.CreateNew, FileShare.Read, isPublic);
+        !isPublic && OperatingSystem.IsWindows() && RulesOf(new FileInfo(path).Directory!).Any(AdmitsOthers)
+            ? CreateStandalone(path)
+            : Open(path, FileMode.CreateNew, FileShare.Read, isPublic);
 
     /// <summary>Creates a new, unbuffered file in a directory that other users may be able to read.</summary>
     /// <exception cref="IOException">The path exists, if only as a link.</exception>
@@ -76,7 +82,6 @@ internal static class PrivateFiles
         if (!directory.Exists)
         {
             directory.Parent?.Create();
-            const InheritanceFlags Everything = InheritanceFlags.ContainerInherit | InheritanceFlags.ObjectInherit;
             directory.Create(Restrict(new DirectorySecurity(), Everything));
         }
 
@@ -86,7 +91,11 @@ internal static class PrivateFiles
     /// <summary>Closes a server's directory that an operator has created, because SQLite creates readable files in it.</summary>
     public static void CloseToOthers(string directory)
     {
-        if (!OperatingSystem.IsWindows() && File.GetUnixFileMode(directory) is var mode && (mode & Others) != 0)
+        if (OperatingSystem.IsWindows())
+        {
+            RemoveRulesForOthers(new DirectoryInfo(directory));
+        }
+        else if (File.GetUnixFileMode(directory) is var mode && (mode & Others) != 0)
         {
             File.SetUnixFileMode(directory, mode & ~Others);
         }
@@ -109,6 +118,46 @@ internal static class PrivateFiles
         {
             throw new IOException($"{path} is a symbolic link to {target}, which this server will not follow: remove the link");
         }
+    }
+
+    [SupportedOSPlatform("windows")]
+    private static List<FileSystemAccessRule> RulesOf(DirectoryInfo directory) =>
+    [
+        .. directory.GetAccessControl(AccessControlSections.Access)
+            .GetAccessRules(includeExplicit: true, includeInherited: true, typeof(SecurityIdentifier))
+            .Cast<FileSystemAccessRule>(),
+    ];
+
+    // These groups are what "others" are on Unix.
+    [SupportedOSPlatform("windows")]
+    private static bool AdmitsOthers(FileSystemAccessRule rule) =>
+        rule is { AccessControlType: AccessControlType.Allow, IdentityReference: SecurityIdentifier user }
+        && new[]
+        {
+            WellKnownSidType.WorldSid, WellKnownSidType.AuthenticatedUserSid, WellKnownSidType.BuiltinUsersSid,
+            WellKnownSidType.BuiltinGuestsSid, WellKnownSidType.InteractiveSid, WellKnownSidType.AccountDomainUsersSid,
+        }.Any(user.IsWellKnown);
+
+    /// <summary>Keeps the other rules, as Unix keeps the group's mode. Windows applies the change to the contents too.</summary>
+    [SupportedOSPlatform("windows")]
+    private static void RemoveRulesForOthers(DirectoryInfo directory)
+    {
+        var rules = RulesOf(directory);
+        if (rules.RemoveAll(AdmitsOthers) == 0)
+        {
+            return;
+        }
+
+        var security = Restrict(new DirectorySecurity(), Everything);
+        foreach (var rule in rules)
+        {
+            // An inherited rule must become the directory's own. The rule's constructor would refuse generic rights.
+            security.AddAccessRule((FileSystemAccessRule)security.AccessRuleFactory(
+                rule.IdentityReference, (int)rule.FileSystemRights, isInherited: false, rule.InheritanceFlags,
+                rule.PropagationFlags, rule.AccessControlType));
+        }
+
+        directory.SetAccessControl(security);
     }
 
     [SupportedOSPlatform("windows")]

@@ -11,6 +11,9 @@ namespace Raft.Actors.Transport.Tls;
 /// </summary>
 internal sealed class TrustedAuthorities : IDisposable
 {
+    // A rotation needs two, and a CA for each site a few more. A bundle of public CAs has dozens.
+    private const int MaxRoots = 10;
+
     private readonly string _setting;
     private readonly ImmutableArray<string> _files;
     private readonly ILoggingAdapter _log;
@@ -127,6 +130,14 @@ internal sealed class TrustedAuthorities : IDisposable
                 $"{setting} = '{string.Join(", ", files)}': the file contains an invalid certificate: "
                 + malformed.Message,
                 malformed);
+        }
+
+        var roots = found.Where(static one => one.Subject == one.Issuer).DistinctBy(static root => root.Thumbprint).Count();
+        if (roots > MaxRoots)
+        {
+            throw new ConfigurationException(
+                $"{setting} = '{string.Join(", ", files)}': the file has {roots} root CAs, like a bundle of public ones, and "
+                + $"each could admit a peer; name only the group's own CA, and at most {MaxRoots}");
         }
 
         return found.Count > 0

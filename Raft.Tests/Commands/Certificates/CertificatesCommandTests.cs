@@ -108,7 +108,7 @@ public sealed class CertificatesCommandTests : IDisposable
         await RunAsync("--servers", "n1");
         Directory.Move(_directory["authority"], _directory["apart"]);
         Assert.Contains("its key", await RunExpectingFailureAsync("--servers", "n2"), StringComparison.Ordinal);
-        await RunAsync("--servers", "n2", "--authority", _directory["apart"]);
+        await RunAsync("--servers", "n1,n2", "--authority", _directory["apart"]);
         File.Delete(_directory["apart/authority.pem"]);
         Assert.Contains(
             "is missing", await RunExpectingFailureAsync("--servers", "n3", "--authority", _directory["apart"]),
@@ -134,6 +134,35 @@ public sealed class CertificatesCommandTests : IDisposable
         Assert.Empty(Contents());
         File.Copy(old["authority", "authority.pem"], _directory["authority.pem"]);
         await RunAsync("--servers", "n1", "--authority", old["authority"]);
+    }
+
+    [Theory]
+    [InlineData("--servers", "s1=staging1,s2=staging2")]
+    [InlineData("--servers", "n1=staging1,n2=staging2")]
+    [InlineData("--servers", "n1=staging1+127.0.0.1+localhost,n2=staging2", "--renew")]
+    [InlineData("--servers", "s1=production1", "--clients", "app")]
+    public async Task CA_signs_nothing_for_the_servers_of_another_cluster(params string[] arguments)
+    {
+        await RunAsync("--servers", "n1=production1+127.0.0.1+localhost,n2=production2");
+        var before = Contents();
+
+        Assert.Contains("another --out", await RunExpectingFailureAsync(arguments), StringComparison.Ordinal);
+
+        Assert.Equal(before, Contents());
+        await RunAsync("--servers", "n1=moved1+production1,n2=moved2,n3=new", "--renew");
+        await RunAsync("--clients", "anna");
+    }
+
+    [Fact]
+    public async Task Existing_CA_signs_nothing_for_a_directory_with_only_other_files()
+    {
+        using var old = new TemporaryDirectory();
+        Assert.Equal(ExitCode.Success, (await RunUncheckedAsync(old.Path, "--servers", "n1")).Code);
+        await File.WriteAllTextAsync(_directory["read-token"], "token");
+
+        await RunExpectingFailureAsync("--servers", "s1", "--authority", old["authority"]);
+
+        Assert.Equal(["read-token"], Contents().Keys);
     }
 
     [Theory]

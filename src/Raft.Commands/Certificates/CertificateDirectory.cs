@@ -1,6 +1,8 @@
+using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Raft.Actors.Storage.Files;
+using Raft.Actors.Transport.Identity;
 
 namespace Raft.Commands.Certificates;
 
@@ -45,12 +47,13 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
                 + "--authority");
         }
 
-        // An empty output directory begins a rotation, which must not end with the CA that it is meant to replace.
-        if (!isNew && (!Directory.Exists(directory) || !Directory.EnumerateFileSystemEntries(directory).Any()))
+        // A new output directory begins a rotation or another cluster, and neither may end up with the existing CA.
+        if (!isNew && !File.Exists(AuthorityFile))
         {
             throw new RaftConfigurationException(
-                $"'{directory}' is empty, but the existing CA in '{authorityDirectory}' would sign its certificates. To rotate "
-                + $"the CA, name an empty --authority too. To keep it, copy '{AuthorityCertificate}' to '{AuthorityFile}'");
+                $"'{directory}' has no CA yet, but the existing one in '{authorityDirectory}' would sign its certificates. "
+                + "To rotate the CA, or for another cluster, name an empty --authority too. To keep it, copy "
+                + $"'{AuthorityCertificate}' to '{AuthorityFile}'");
         }
 
         X509Certificate2 authority;
@@ -82,8 +85,43 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         return authority;
     }
 
+    /// <summary>
+    /// Refuses servers that have nothing in common with those that already have a certificate here. They are then another
+    /// cluster, such as staging, and a shared CA would let each cluster change the other's data.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">No server has both the name and a host of an existing one.</exception>
+    public void RequireSameCluster(IReadOnlyList<CertificateOwner> servers)
+    {
+        var existing = new List<string>();
+        var names = new DirectoryInfo(directory).EnumerateDirectories().Select(static folder => folder.Name);
+        foreach (var name in names.Where(name => File.Exists(PfxPath(name))).Order(StringComparer.Ordinal))
+        {
+            using var certificate = X509CertificateLoader.LoadPkcs12FromFile(PfxPath(name), password: null);
+            var identity = CertificateIdentity.Of(certificate, []);
+            if (identity.Servers.IsEmpty)
+            {
+                continue;
+            }
+
+            if (servers.Any(server => server.Name == name && DistinctiveHostsOf(server).Any(identity.MatchesHost)))
+            {
+                return;
+            }
+
+            existing.Add(name);
+        }
+
+        if (servers.Count > 0 && existing.Count > 0)
+        {
+            throw new RaftConfigurationException(
+                $"'{directory}' belongs to the cluster of {string.Join(", ", existing)}, but --servers names none of them with "
+                + "a host that its certificate has. For another cluster, use another --out, because clusters that share a CA "
+                + "can change each other's data. For the same cluster, also name one of those servers with its present host");
+        }
+    }
+
     /// <summary>Returns the path of the .pfx file with an owner's certificate and private key.</summary>
-    public string PfxPath(CertificateOwner owner) => Path.Combine(directory, owner.Name, owner.Name + ".pfx");
+    public string PfxPath(CertificateOwner owner) => PfxPath(owner.Name);
 
     /// <summary>Returns whether a certificate has been issued to the owner.</summary>
     public bool HasCertificate(CertificateOwner owner) => File.Exists(PfxPath(owner));
@@ -102,6 +140,13 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
             PfxPath(owner), certificate.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, password: null),
             isSecret: true);
     }
+
+    // The servers of any cluster may also have a loopback address.
+    private static IEnumerable<string> DistinctiveHostsOf(CertificateOwner server) => server.Hosts
+        .Where(static host => IPAddress.TryParse(host, out var address) ? !IPAddress.IsLoopback(address) : host != "localhost")
+        .DefaultIfEmpty(server.Hosts[0]);
+
+    private string PfxPath(string name) => Path.Combine(directory, name, name + ".pfx");
 
     private X509Certificate2 ReadAuthority()
     {

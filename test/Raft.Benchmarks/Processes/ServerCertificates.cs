@@ -9,7 +9,9 @@ internal static class ServerCertificates
         var file = Path.Combine(directory, server, $"{server}.pfx");
         if (!File.Exists(file))
         {
-            ProcessGroup.RunHostCommand("certificates", "--out", directory, "--group", group, "--servers", $"{server}=127.0.0.1");
+            // The command signs only for a cluster that it recognizes by an existing server.
+            var servers = server == "n1" ? "n1=127.0.0.1" : $"n1=127.0.0.1,{server}=127.0.0.1";
+            ProcessGroup.RunHostCommand("certificates", "--out", directory, "--group", group, "--servers", servers);
         }
 
         return $$"""

@@ -61,6 +61,26 @@ public sealed class TrustedAuthoritiesTests : Akka.TestKit.Xunit2.TestKit
             StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Bundle_of_many_CAs_is_refused_at_startup_and_at_a_reload()
+    {
+        _first.WriteAuthority(_directory["a.pem"]);
+        using var authorities = New("a.pem");
+        var files = Enumerable.Range(0, 11).Select(static number => $"{number}.pem").ToArray();
+        foreach (var file in files)
+        {
+            using var stranger = new Certificates(file);
+            stranger.WriteAuthority(_directory[file]);
+            File.AppendAllText(_directory["a.pem"], "\n" + File.ReadAllText(_directory[file]));
+        }
+
+        authorities.Refresh();
+
+        Assert.Equal(["CN=the first"], Names(authorities));
+        Assert.Matches("12 root CAs", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message);
+        Assert.Throws<ConfigurationException>(() => New(files));
+    }
+
     protected override void AfterAll()
     {
         base.AfterAll();
