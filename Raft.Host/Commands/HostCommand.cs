@@ -20,8 +20,8 @@ internal static class HostCommand
         var files = CommandHelpers.ConfigFiles();
         var insecure = new Option<bool>("--insecure")
         {
-            Description = "Allow listening on non-loopback addresses without TLS. Anyone who can reach the ports can then "
-                + "read and change all data (host.insecure = on)",
+            Description = "Allow listening without TLS or users. Anyone who can reach the ports can then read and change all "
+                + "data (host.insecure = on)",
         };
         var dev = new CliCommand("dev", "Run three servers in this process: HTTP on 127.0.0.1:8080 to 8082, data in ./data")
         {
@@ -38,6 +38,7 @@ internal static class HostCommand
         var config = HostConfiguration.Apply(ServerConfiguration.WithFiles(NodeConfiguration.Defaults(), files), configuration);
         NodeConfiguration[] nodes = [NodeConfiguration.Create(WithOption(config, isInsecure))];
         await CheckPortsAsync(nodes);
+        ExposureCheck.RequireUsers(nodes[0].Host);
         return await RunAsync(nodes, LoggingOf(configuration), welcome: null);
     }
 

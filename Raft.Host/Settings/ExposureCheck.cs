@@ -3,7 +3,7 @@ using Raft.Actors.Transport;
 
 namespace Raft.Host.Settings;
 
-/// <summary>The unprotected traffic that a host may accept on non-loopback addresses (<c>host.insecure</c>).</summary>
+/// <summary>The unprotected traffic that a host may accept (<c>host.insecure</c>).</summary>
 internal enum InsecureMode
 {
     /// <summary>No unprotected traffic is allowed.</summary>
@@ -16,11 +16,11 @@ internal enum InsecureMode
     On,
 }
 
-/// <summary>
-/// Prevents a host from listening unprotected on a non-loopback address, unless <c>host.insecure</c> allows it.
-/// </summary>
+/// <summary>Prevents a host from listening unprotected, unless <c>host.insecure</c> allows it.</summary>
 internal static class ExposureCheck
 {
+    private const string Users = "host.http.users; add one with Host__Http__Users=NAME:ROLE:TOKEN, as read, write or operate";
+
     /// <summary>Checks the addresses that the hosts will listen on.</summary>
     /// <returns>
     /// A warning if <c>host.insecure</c> allows an unprotected listener; null if there is no such listener.
@@ -38,7 +38,7 @@ internal static class ExposureCheck
         {
             var mode = refused.Max(static exposure => exposure.Listener.RequiredMode) == InsecureMode.On ? "on" : "http";
             throw new RaftConfigurationException(
-                $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
+                $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1 with users, "
                 + (mode == "on"
                     ? "give each server a certificate (Raft.Host certificates; docs/operations/security.md, Certificates), "
                     : string.Empty)
@@ -47,6 +47,20 @@ internal static class ExposureCheck
 
         return exposed.Length == 0 ? null
             : $"INSECURE, as the settings allow: {Text(exposed)}. Anyone who can reach it can read and change all data";
+    }
+
+    /// <summary>
+    /// Requires users even on loopback. A proxy such as nginx adds no header by default, so its callers look like local ones.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">There are none, and <c>host.insecure</c> is off.</exception>
+    public static void RequireUsers(HostSettings host)
+    {
+        if (host is { Users.IsOpen: true, Insecure: InsecureMode.Off })
+        {
+            throw new RaftConfigurationException(
+                $"HTTP at {host.Http} has no users ({Users}): anyone on this machine, or behind a proxy on it, could read and "
+                + "change all data. If you trust them all, set host.insecure = http or Host__Insecure=http");
+        }
     }
 
     private static string Text((ExposedListener Listener, InsecureMode)[] listeners) =>
@@ -59,7 +73,6 @@ internal static class ExposureCheck
             yield return new ExposedListener(remoting, isAllowed ? InsecureMode.Off : InsecureMode.On);
         }
 
-        const string Users = "host.http.users; add one with Host__Http__Users=NAME:ROLE:TOKEN, as read, write or operate";
         var http = configuration.Host.Http;
         var missing = (http.IsSecure, configuration.Host.Users.IsOpen) switch
         {

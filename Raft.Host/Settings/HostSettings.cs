@@ -40,7 +40,7 @@ internal sealed record HostSettings
     /// <summary>The groups that serve locks instead of a key-value store (<c>host.lock-groups</c>).</summary>
     public required ImmutableArray<string> LockGroups { get; init; }
 
-    /// <summary>The unprotected traffic that is allowed on non-loopback addresses (<c>host.insecure</c>).</summary>
+    /// <summary>The unprotected traffic that is allowed (<c>host.insecure</c>).</summary>
     [Setting]
     public InsecureMode Insecure { get; init; }
 

@@ -148,6 +148,25 @@ public sealed class DashboardActionTests
     }
 
     [BrowserFact]
+    public async Task Page_over_plain_HTTP_beyond_loopback_neither_takes_nor_sends_a_token()
+    {
+        await using var app = await StartAsync(needsToken: true);
+        await using var browser = await DashboardBrowser.OpenAsync(
+            new UriBuilder(app.Root) { Host = DashboardBrowser.RemoteName }.Uri);
+        await browser.EvaluateAsync<object>($"sessionStorage.setItem('token', '{OperatorToken}')");
+        foreach (var path in new[] { "data.html", string.Empty })
+        {
+            await browser.GoToAsync(path);
+
+            await browser.AwaitTextAsync("#login", "clear text");
+            await browser.AwaitTextAsync("#login", "authentication required");
+            Assert.Empty(await browser.TextsAsync("#token"));
+        }
+
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
     public async Task Sign_in_gives_the_reason_for_each_unusable_token_and_the_form_again()
     {
         await using var app = await StartAsync(needsToken: true);

@@ -7,6 +7,9 @@ namespace Raft.Tests.Processes;
 /// <summary>Uses the dashboard in Chromium, with a real mouse and keyboard. Every wait is for a condition.</summary>
 internal sealed class DashboardBrowser : IAsyncDisposable
 {
+    /// <summary>A name of this machine that the browser does not take for loopback.</summary>
+    public const string RemoteName = "dashboard.test";
+
     public static readonly ViewPortOptions Desktop = new() { Width = 1200, Height = 1180 };
     public static readonly ViewPortOptions Phone = new() { Width = 390, Height = 844, DeviceScaleFactor = 2 };
 
@@ -39,7 +42,10 @@ internal sealed class DashboardBrowser : IAsyncDisposable
         var browser = await Puppeteer.LaunchAsync(new LaunchOptions
         {
             ExecutablePath = BrowserFactAttribute.Browser,
-            Args = ["--no-sandbox", "--disable-gpu"],
+            Args =
+            [
+                "--no-sandbox", "--disable-gpu", "--no-proxy-server", $"--host-resolver-rules=\"MAP {RemoteName} 127.0.0.1\"",
+            ],
             DefaultViewport = Desktop,
             Timeout = (int)Timeout.TotalMilliseconds,
         });

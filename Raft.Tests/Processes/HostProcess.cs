@@ -114,11 +114,16 @@ internal sealed class HostProcess : IDisposable
         Directory.CreateDirectory(Options.Directory);
         var file = Path.Combine(Options.Directory, "node.conf");
         File.WriteAllText(file, Options.Configuration);
+
+        // Most tests define no users. The first file has the lowest priority, so that a test can set another mode.
+        var withoutUsers = Path.Combine(Options.Directory, "without-users.conf");
+        File.WriteAllText(withoutUsers, "host.insecure = http");
+        var files = Options is { Assembly: "Raft.Host.dll", Command: "node" } ? [withoutUsers, .. Options.Files] : Options.Files;
         string[] command =
         [
             .. Options.Wrapper,
             "dotnet", Path.Combine(PrecompiledProgram.DirectoryOf(Options), Options.Assembly), Options.Command,
-            .. Options.Files.Append(file).SelectMany(static name => new[] { "--config", name }),
+            .. files.Append(file).SelectMany(static name => new[] { "--config", name }),
         ];
         var start = new ProcessStartInfo(command[0], command[1..])
         {

@@ -69,7 +69,7 @@ public sealed class StartTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData("host.http-url = \"http://0.0.0.0:{0}\"", "", "HTTP at http://0.0.0.0:", "host.insecure = http")]
+    [InlineData("host.http-url = \"http://0.0.0.0:{0}\"", "off", "HTTP at http://0.0.0.0:", "host.insecure = http")]
     [InlineData(
         "akka.remote.dot-netty.tcp {{ hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }}",
         "http",
@@ -99,6 +99,15 @@ public sealed class StartTests(ITestOutputHelper output)
             static line => line.Contains("INSECURE", StringComparison.Ordinal) && !line.Contains(
                 "Host__Insecure=", StringComparison.Ordinal));
         Assert.Contains(listenerText, Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Host_without_users_is_refused_on_loopback_too()
+    {
+        using var group = new HostGroup(
+            output, static options => options with { Configuration = options.Configuration + "host.insecure = off" }, size: 1);
+
+        await AssertRefusesAsync(group.Hosts[0], "Host__Http__Users");
     }
 
     [Fact]

@@ -58,6 +58,7 @@ internal sealed class HostGroup : ProcessGroup
         var tls = _links == Links.Unencrypted ? "" : ServerCertificates.Create(Path.Combine(Root, "tls"), "kv", $"n{index + 1}");
         File.WriteAllText(file, $$"""
             host.http-url = "http://127.0.0.1:{{HttpPorts[index]}}"
+            host.insecure = http
             raft {
               group = kv
               auto-init = on

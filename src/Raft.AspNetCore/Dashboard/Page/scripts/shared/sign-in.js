@@ -1,10 +1,12 @@
 // The form that asks for a token, with the reason why one is needed.
 import { Action, actionButton, actionStatus } from './action.js';
 import { h } from './dom.js';
-import { clearToken, getToken, setToken } from './token.js';
+import { clearToken, getToken, maySendToken, setToken } from './token.js';
 
 // A policy cannot tell a wrong token from one that belongs to a lower role.
 const rejection = 'The server did not accept the token for this page. It is wrong, has expired, or lacks the role.';
+const exposure = `You cannot sign in here, because ${location.origin} would carry your token in clear text. `
+  + 'Use https://, or reach the server at 127.0.0.1, for example through an SSH tunnel.';
 const signIn = new Action();
 
 function explain(denial) {
@@ -31,9 +33,11 @@ export function signInForm({ denial, isReadOnly = false, reload }) {
   };
   return h('form', { id: 'login', class: 'card', hidden: !denial && !isReadOnly && !signIn.isRunning, onsubmit },
     h('p', { role: 'alert', class: denial && getToken() && 'bad' }, (denial || isReadOnly) && !signIn.status && explain(denial)),
-    h('div', { class: 'toolbar' },
-      h('label', null, 'Token', h('input', { id: 'token', type: 'password', autocomplete: 'off', required: true })),
-      actionButton(signIn, 'Sign in')),
+    maySendToken
+      ? h('div', { class: 'toolbar' },
+        h('label', null, 'Token', h('input', { id: 'token', type: 'password', autocomplete: 'off', required: true })),
+        actionButton(signIn, 'Sign in'))
+      : h('p', { class: 'bad' }, exposure),
     actionStatus(signIn));
 }
 

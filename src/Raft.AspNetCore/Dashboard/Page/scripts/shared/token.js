@@ -1,7 +1,10 @@
 // The bearer token, which is kept until the tab closes.
 const storageKey = 'token';
 
-export const getToken = () => sessionStorage.getItem(storageKey);
+/** Whether requests use HTTPS or stay on this machine. Otherwise a token would cross the network in clear text. */
+export const maySendToken = window.isSecureContext;
+
+export const getToken = () => maySendToken ? sessionStorage.getItem(storageKey) : null;
 
 export const clearToken = () => sessionStorage.removeItem(storageKey);
 
