@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
+using Raft.AspNetCore.Requests;
 using Raft.Commands;
 using Raft.Tests.Infrastructure;
 
@@ -94,6 +95,7 @@ public sealed class PrepareStopTests
         builder.Logging.ClearProviders();
         await using var server = builder.Build();
         server.Urls.Add("http://127.0.0.1:0");
+        server.Use(ErrorMiddleware.InvokeAsync);
         server.MapGet("/groups", static () => new { Groups = new[] { new { Name = "kv" } } });
         server.MapGet("/groups/kv/status", static () => new { IsMember = false });
         server.MapDelete("/groups/kv/members/n1", () => Results.Json(new { Error = removalError }, statusCode: removalStatus));

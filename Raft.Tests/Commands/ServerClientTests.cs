@@ -117,11 +117,62 @@ public sealed class ServerClientTests : IAsyncLifetime
     [InlineData(504, "got no response")]
     public async Task Web_page_is_a_failure_whose_cause_follows_from_its_status(int status, string cause)
     {
-        var url = await StartAsync(_ => Results.Text("<html/>", "text/html", statusCode: status));
+        var url = await StartAsync(_ => Results.Text("<html/>", "text/html", statusCode: status), isMarked: false);
 
         var (_, _, error) = await RunAsync(url, "kv put key value");
 
         Assert.Contains(cause, error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("text/plain", "Hello")]
+    [InlineData("application/json", """{"outcome":"done","token":1}""")]
+    [InlineData("application/octet-stream", "Hello")]
+    [InlineData("text/event-stream", "")]
+    [InlineData(null, "")]
+    public async Task Success_of_an_applications_fallback_route_is_a_failure(string? type, string body)
+    {
+        var url = await StartAsync(
+            context =>
+            {
+                context.Response.Headers.CacheControl = "no-store";
+                return type is null ? Results.Ok() : Results.Text(body, type);
+            },
+            isMarked: false);
+        string[] commands =
+        [
+            "kv put key value", "kv delete key", "kv get key", "replica erase", "backup cancel-restore", "lock show job",
+            "replica skip 1 1", "debug log --level debug",
+        ];
+
+        foreach (var command in commands)
+        {
+            var (code, output, error) = await RunAsync(url, command);
+
+            Assert.Equal((command, ExitCode.Failure, string.Empty), (command, code, output));
+            Assert.Contains("MapRaft prefix", error, StringComparison.Ordinal);
+        }
+    }
+
+    // COMPAT(0.4.0): its endpoints do not mark their responses.
+    [Theory]
+    [InlineData("kv put key value", "application/json", "{\n  \"outcome\": \"done\"\n}\n")]
+    [InlineData("kv get key", "application/octet-stream", "value")]
+    [InlineData("debug settings", "text/plain", "raft.group = kv\n")]
+    public async Task Response_of_the_previous_release_is_accepted(string command, string type, string body)
+    {
+        var url = await StartAsync(
+            context =>
+            {
+                context.Response.Headers.CacheControl = "no-store";
+                context.Response.Headers["X-Raft-Applied-Revision"] = type == "application/octet-stream" ? "7" : null;
+                return Results.Text(body, type);
+            },
+            isMarked: false);
+
+        var (code, _, error) = await RunAsync(url, command);
+
+        Assert.True(code == ExitCode.Success, error);
     }
 
     private static IResult Redirect(HttpContext context, string server, int status, object body)
@@ -134,7 +185,7 @@ public sealed class ServerClientTests : IAsyncLifetime
         HostCommands.RunAsync(
             new Dictionary<string, string> { ["RAFT_URL"] = urls, ["RAFT_HTTP_TOKEN"] = token }, command.Split(' '));
 
-    private async Task<string> StartAsync(Func<HttpContext, IResult> respond)
+    private async Task<string> StartAsync(Func<HttpContext, IResult> respond, bool isMarked = true)
     {
         var server = WebApplication.Create(["--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=None"]);
         _servers.Add(server);
@@ -143,6 +194,7 @@ public sealed class ServerClientTests : IAsyncLifetime
             var request = context.Request;
             _requests.Enqueue(
                 $"http://{request.Host} {request.Method} {request.Path} {request.Headers.Authorization} {request.ContentLength}");
+            context.Response.Headers["X-Raft-Endpoint"] = isMarked ? "true" : null;
             return respond(context).ExecuteAsync(context);
         });
         await server.StartAsync();

@@ -5,6 +5,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Raft.Actors.Transport.Identity;
+using Raft.AspNetCore.Keys;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Commands;
 
@@ -32,8 +34,9 @@ internal static class ServerClient
     /// <summary>Creates an HTTP client.</summary>
     /// <param name="timeout">The request timeout.</param>
     /// <param name="environment">Looks up an environment variable; null to use this process's environment.</param>
+    /// <param name="expectsRaft">Whether only the Raft endpoints may report a success.</param>
     /// <exception cref="HttpRequestException">A certificate or the token is unusable; the message names it.</exception>
-    public static HttpClient Create(TimeSpan timeout, Func<string, string?>? environment = null)
+    public static HttpClient Create(TimeSpan timeout, Func<string, string?>? environment = null, bool expectsRaft = true)
     {
         environment ??= Environment.GetEnvironmentVariable;
         var tls = new SslClientAuthenticationOptions();
@@ -69,7 +72,7 @@ internal static class ServerClient
             AllowAutoRedirect = false,
         };
         var redirects = new LeaderRedirects(handler, allowsHttp: token is null || IsOn(Variable(AllowsHttpVariable)));
-        var client = new HttpClient(new RaftResponseGuard(redirects)) { Timeout = timeout };
+        var client = new HttpClient(expectsRaft ? new RaftResponseGuard(redirects) : redirects) { Timeout = timeout };
         client.DefaultRequestHeaders.Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token);
         return client;
 
@@ -174,7 +177,11 @@ internal static class ServerClient
         {
             var response = await base.SendAsync(request, cancellationToken);
             var type = response.Content.Headers.ContentType?.MediaType;
-            if (type != "text/html" && (type is not null || response.IsSuccessStatusCode))
+            var isAccepted = response.IsSuccessStatusCode
+                ? response.Headers.Contains(ErrorMiddleware.EndpointHeader)
+                    || await IsFromPreviousReleaseAsync(request, response, cancellationToken)
+                : type is not (null or "text/html");
+            if (isAccepted)
             {
                 return response;
             }
@@ -194,11 +201,35 @@ internal static class ServerClient
 
                 // The query may hold a key.
                 var problem = $"{request.RequestUri!.GetLeftPart(UriPartial.Path)} returned {(int)response.StatusCode} with "
-                    + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints";
+                    + $"{(type == "text/html" ? "a web page" : type ?? "no content")}, which is not a response of the Raft "
+                    + "endpoints";
                 throw remedy is null
                     ? new UnknownEndpointException(problem, response.StatusCode)
                     : new HttpRequestException($"{problem}; {remedy}", inner: null, response.StatusCode);
             }
+        }
+
+        // COMPAT(0.4.0): its endpoints send no header of their own, so each kind of response is recognized by its form.
+        private static async Task<bool> IsFromPreviousReleaseAsync(
+            HttpRequestMessage request, HttpResponseMessage response, CancellationToken cancellationToken)
+        {
+            var type = response.Content.Headers.ContentType;
+            var resource = request.Method == HttpMethod.Get ? request.RequestUri!.Segments[^1] : null;
+            if (resource == "metrics")
+            {
+                return type is not null && type.Parameters.Any(static parameter => parameter.Name == "version");
+            }
+
+            return response.Headers.CacheControl is { NoStore: true } && type?.MediaType switch
+            {
+                "application/json" => await response.Content.ReadAsByteArrayAsync(cancellationToken)
+                    is [(byte)'{', (byte)'\n' or (byte)'\r', .., (byte)'}', (byte)'\n'],
+                "text/plain" => resource is "log" or "settings",
+                "text/event-stream" => resource == "watch",
+                "application/octet-stream" => response.Headers.Contains(KeyHeaders.AppliedRevision)
+                    || request.RequestUri!.Segments[^1] is "backup" or "export" or "restore",
+                _ => false,
+            };
         }
     }
 }

@@ -67,7 +67,7 @@ internal sealed class StatefulSetScale(
             ServerClient.AuthorityVariable => $"{ServiceAccount}/ca.crt",
             ServerClient.TokenVariable => token,
             _ => null,
-        });
+        }, expectsRaft: false);
 
         // Kubernetes guarantees a certificate only for the address in these variables.
         var host = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") ?? "kubernetes.default.svc";

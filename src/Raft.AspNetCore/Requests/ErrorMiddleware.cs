@@ -1,10 +1,17 @@
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>Middleware that converts exceptions to error responses, which state whether the request was applied.</summary>
+/// <summary>
+/// Middleware that marks each response as Raft's, and converts exceptions to error responses, which state whether the request was
+/// applied.
+/// </summary>
 internal static partial class ErrorMiddleware
 {
+    /// <summary>The header that distinguishes the Raft endpoints from an application's fallback route.</summary>
+    public const string EndpointHeader = "X-Raft-Endpoint";
+
     public static async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
+        context.Response.Headers[EndpointHeader] = "true";
         try
         {
             await next(context);
