@@ -69,7 +69,7 @@ public sealed class ArchiveCommandTests : IDisposable
         Assert.Contains("shelf", await RunAsync("backup", "cancel-restore"));
 
         Assert.DoesNotContain("shelf", await RunAsync("backup", "cancel-restore"));
-        Assert.Contains("shelf", await RunAsync("replica", "erase"));
+        Assert.Matches("(?s)shelf.*archiveKeepsUntil", await RunAsync("replica", "erase"));
         Assert.Equal(3, await shelf.ReadAsync(new Shelf.Count(Item)));
         await RefuseAsync("unknown", "backup", "cancel-restore", "--group", "unknown");
     }
@@ -92,6 +92,12 @@ public sealed class ArchiveCommandTests : IDisposable
         await RefuseAsync("--ignore-archive", "init", "--force");
         Assert.Equal("shelf: initialized\n", await RunAsync("init", "--ignore-archive", "--force"));
         Assert.Equal("no group was waiting\n", await RunAsync("init", "--ignore-archive", "--force"));
+
+        // The predecessor's timeline never expires, so an erasure must not promise a date.
+        var erased = JsonNode.Parse(await RunAsync("replica", "erase"))!;
+        Assert.Null(erased["archiveKeepsUntil"]);
+        Directory.Delete((string)Assert.Single(erased["archiveKeepsUntilDeleted"]!.AsArray())!, recursive: true);
+        Assert.NotNull(JsonNode.Parse(await RunAsync("replica", "erase"))!["archiveKeepsUntil"]);
     }
 
     [Fact]

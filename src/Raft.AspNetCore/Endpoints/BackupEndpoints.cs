@@ -93,9 +93,13 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         try
         {
             var erased = await client.EraseDeletedAsync(options, context.RequestAborted);
-            var keptUntil = DateTimeOffset.UtcNow + archive?.FindRetention(erased);
-            await JsonResponse.WriteAsync(
-                context, StatusCodes.Status200OK, new { Erased = erased, ArchiveKeepsUntil = keptUntil });
+            var permanent = archive is null ? [] : await archive.LocateOtherTimelinesAsync(erased, context.RequestAborted);
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
+            {
+                Erased = erased,
+                ArchiveKeepsUntil = permanent is [] ? DateTimeOffset.UtcNow + archive?.FindRetention(erased) : null,
+                ArchiveKeepsUntilDeleted = permanent is [] ? null : permanent,
+            });
         }
         catch (BackupException failure)
         {

@@ -170,6 +170,35 @@ public sealed class ArchiveClient
             ? settings.Retention + (2 * settings.BaseInterval)
             : null;
 
+    /// <summary>Returns the folders of the timelines that no running group writes, and which therefore never expire.</summary>
+    /// <exception cref="BackupException">The store has failed, or a leader does not know its timeline.</exception>
+    internal async Task<List<string>> LocateOtherTimelinesAsync(IReadOnlyList<string> groups, CancellationToken cancellationToken)
+    {
+        var folders = new List<string>();
+        foreach (var group in _readers.Select(static reader => reader.Group).Where(group => groups.Contains(group.Name)))
+        {
+            try
+            {
+                var status = (await WakeAsync(group, new WakeArchiver(), cancellationToken).ConfigureAwait(false)).Archive;
+                Require(status is not { NotArchived: null, Timeline: null }, "its leader has not found its own timeline yet");
+                var others = await group.ListEndsAsync(timeline => timeline.Name != status?.Timeline, cancellationToken)
+                    .ConfigureAwait(false);
+                folders.AddRange(others.Select(end => Locate(end.Folder.Key)));
+            }
+            catch (Exception failure) when (failure is BackupException or IOException or InvalidDataException
+                or UnauthorizedAccessException or RaftRequestException)
+            {
+                throw new BackupException(
+                    $"failed to find out what the archive of group '{group.Name}' keeps: {failure.Message.TrimEnd('.')}. Run it "
+                    + "again once that is resolved",
+                    RaftOutcome.Unknown,
+                    failure);
+            }
+        }
+
+        return folders;
+    }
+
     internal async Task<BackupManifest> ExportAsync(
         BackupWriter backup, ArchiveTarget target, BackupOptions options, CancellationToken cancellationToken)
     {

@@ -53,7 +53,7 @@ internal sealed class TimelineFolder(IObjectStore store, string group, Timeline 
 
     public Timeline Timeline => timeline;
 
-    private string Key => $"{Root}/{group}/{timeline.Name}";
+    public string Key => $"{Root}/{group}/{timeline.Name}";
 
     /// <summary>Lists the timelines of all groups that have had this name. Some stores also list empty folders.</summary>
     public static async Task<ImmutableArray<TimelineFolder>> ListAsync(
