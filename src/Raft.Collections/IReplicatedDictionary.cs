@@ -35,7 +35,7 @@ namespace Raft.Collections;
 /// <example>
 /// <code>
 /// await stock.SetAsync("apples", 10);
-/// var remaining = await stock.AddOrUpdateAsync("apples", 0, count => count - 1);
+/// var remaining = await stock.IncrementAsync("apples", -1);
 /// var entry = await stock.GetAsync("apples");
 /// </code>
 /// </example>

@@ -249,6 +249,18 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Post, "/locks/l?owner=b")).Status);
     }
 
+    [Theory]
+    [InlineData(long.MaxValue, 1)]
+    [InlineData(-1, long.MinValue)]
+    public async Task Counter_refuses_an_overflow_and_keeps_its_value(long value, long delta)
+    {
+        await SendAsync(HttpMethod.Post, $"/counters/c?add={value}");
+
+        Assert.Equal(HttpStatusCode.BadRequest, (await SendAsync(HttpMethod.Post, $"/counters/c?add={delta}")).Status);
+
+        Assert.Equal(value, (await SendAsync(HttpMethod.Post, "/counters/c")).Number("value"));
+    }
+
     [Fact]
     public async Task Counter_adds_positive_and_negative_amounts()
     {

@@ -203,17 +203,18 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Atomically adds to a counter. Counters start at 0.</summary>
+    /// <summary>Atomically adds to a counter, which starts at 0. Prefer a dictionary's <c>IncrementAsync</c>.</summary>
     /// <param name="name">The counter's name.</param>
     /// <param name="delta">The amount to add, which may be negative.</param>
     /// <param name="cancellationToken">Stops waiting; the addition may still be applied.</param>
     /// <returns>The counter's new value.</returns>
     /// <exception cref="RaftRequestException">The addition was not applied, or its outcome is unknown.</exception>
-    /// <exception cref="CoordinationException">The coordinator rejected the request.</exception>
+    /// <exception cref="CoordinationException">The request was rejected, for example because the sum exceeds 64 bits.</exception>
     public async Task<long> AddAsync(string name, long delta, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
-        var result = await ApplyAsync(new Add(name, delta), cancellationToken).ConfigureAwait(false);
+        var result = await CounterAddition.ApplyAsync(_group, new Add(name, delta), _settings.RequestTimeout, cancellationToken)
+            .ConfigureAwait(false);
         return result is Counted counted ? counted.Value : throw CoordinationException.From(result);
     }
 

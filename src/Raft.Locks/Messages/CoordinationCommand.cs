@@ -108,7 +108,14 @@ internal sealed record Proclaim(string Name, long Token, string Value) : Coordin
 /// <summary>Adds to a counter, which starts at 0. The result is <see cref="Counted"/>.</summary>
 /// <param name="Name">The counter's name.</param>
 /// <param name="Delta">The amount to add; 0 only reads the counter.</param>
-internal sealed record Add(string Name, long Delta) : CoordinationCommand;
+internal sealed record Add(string Name, long Delta) : CoordinationCommand
+{
+    /// <summary>Returns whether the sum with a counter's value exceeds 64 bits.</summary>
+    public bool Overflows(long current) => (Int128)current + Delta != unchecked(current + Delta);
+
+    public Refused RefuseOverflow() =>
+        new($"adding {Delta} would overflow the 64 bits of the counter '{Name}': add less, or use another counter");
+}
 
 /// <summary>
 /// Records that a member of an Akka.Cluster downs others, unless it has been downed itself. The result is <see cref="Done"/> or
