@@ -32,9 +32,18 @@ internal static class GroupInit
             }
         }
 
-        foreach (var (client, identity) in waiting)
+        foreach (var (opened, (client, identity)) in waiting.Index())
         {
-            await OpenAsync(client, new ChangePhase(identity), client.Settings.Timeout, cancellationToken).ConfigureAwait(false);
+            try
+            {
+                await OpenAsync(client, new ChangePhase(identity), client.Settings.Timeout, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (RaftRequestException failed) when (opened > 0 && failed.Outcome == RaftOutcome.NotDone)
+            {
+                var reason = $"earlier groups were initialized, but not {client.Settings.Group}, so repeat it: {failed.Message}";
+                throw new RaftRequestException(new DeadlineExceeded(RaftOutcome.Unknown, Attempts: 1, reason), failed);
+            }
         }
 
         return [.. waiting.Select(static group => group.Client.Settings.Group)];

@@ -86,6 +86,8 @@ public sealed partial class RaftClient
 
     internal TimeProvider Time => Environment.Time;
 
+    internal CircuitBreaker Breaker { get; } = new();
+
     /// <summary>Starts a client in an actor system. Returns without waiting for the group to respond.</summary>
     /// <param name="system">The actor system. It does not need to host a server of the group.</param>
     /// <param name="settings">The group's name and contact addresses, and the retry policy.</param>
@@ -309,6 +311,8 @@ public sealed partial class RaftClient
         // A long poll is always pending, so counting it would make the only caller wait for a batch.
         var batcher = request.Request is ReadChanges ? new RequestBatcher() : _batcher;
         var isRenewal = request.IsIdempotent || request.OnOverload == OverloadPolicy.Bypass;
+        var scope = CommandScope.Current is { } flow && RequestRules.Of(original).Effect != RequestEffect.None ? flow : null;
+        scope?.OnSent();
         object response;
         try
         {
@@ -325,6 +329,11 @@ public sealed partial class RaftClient
         if (response is Applied && request.Request is Apply applied)
         {
             _arena.OnApplied(applied);
+        }
+
+        if (response is RaftFailure { Outcome: RaftOutcome.NotDone })
+        {
+            scope?.OnNotDone();
         }
 
         return response switch

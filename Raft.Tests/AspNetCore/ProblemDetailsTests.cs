@@ -1,10 +1,13 @@
 using System.Data;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Raft.Actors.Protocol.Payloads;
 using Raft.AspNetCore;
+using Raft.Collections;
 using Raft.Hosting;
+using Raft.Locks;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -123,6 +126,53 @@ public sealed class ProblemDetailsTests
 
             Assert.Equal(400, status);
             Assert.Contains("cursor is malformed", $"{body["detail"]}", StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Request_is_not_done_only_if_none_of_its_commands_has_changed_data()
+    {
+        var builder = TestApplication.CreateBuilder("Production");
+        builder.Services.AddRaft(static raft =>
+            raft.AddGroup<Thrower>("thrower").AddDictionary<string, long>("numbers").AddLocks().UseTemporaryServer());
+        await using var app = builder.Build();
+        var numbers = app.Services.GetRequiredService<IReplicatedDictionary<string, long>>();
+        var locks = app.Services.GetRequiredService<CoordinationClient>();
+        var thrower = app.Services.GetRequiredService<RaftRuntime>().GetClient("thrower");
+        ReplicatedRateLimiterOptions limit = new() { PermitLimit = 9, Window = TimeSpan.FromDays(1), RefusesDuringOutage = true };
+        (string Name, Func<Task> First, bool HasChanged)[] cases =
+        [
+            ("write", () => numbers.SetAsync("a", 1), true),
+            ("write in a task", () => Task.Run(() => numbers.IncrementAsync("a", 1)), true),
+            ("counter", () => locks.AddAsync("a", 1), true),
+            ("read", () => numbers.GetAsync("a"), false),
+            ("failed condition", () => numbers.TryAddAsync("a", 1), false),
+            ("overflow", () => Assert.ThrowsAsync<OverflowException>(() => numbers.IncrementAsync("a", long.MaxValue)), false),
+            ("rejection", () => Assert.ThrowsAsync<RaftRequestException>(() => thrower.ApplyAsync(new Write(false))), false),
+            ("permit", () => new ReplicatedRateLimiter(numbers, "ann", limit).AcquireAsync().AsTask(), false),
+            ("lock", async () => await (await locks.AcquireAsync("a", TimeSpan.FromMinutes(1)))!.DisposeAsync(), false),
+        ];
+        app.UseRaftProblemDetails(typeof(RejectedException));
+        app.MapGet("/{index}/{next}", async (int index, string next) =>
+        {
+            await cases[index].First();
+            await (next == "rejected" ? thrower.ApplyAsync(new Write(false)) : throw new RaftRequestException(
+                next == "invalid" ? new InvalidRequest(Secret) : new DeadlineExceeded(RaftOutcome.NotDone, 1, Secret)));
+        });
+        await app.StartAsync();
+
+        foreach (var (index, (name, _, hasChanged)) in cases.Index())
+        {
+            foreach (var (next, alone, later) in new[] { ("silent", 503, 504), ("invalid", 400, 504), ("rejected", 422, 422) })
+            {
+                var (status, body, retryAfter) = await app.GetAsync($"/{index}/{next}");
+
+                Assert.Equal(
+                    (name, hasChanged ? later : alone, hasChanged ? "unknown" : "notDone"),
+                    (name, status, $"{body["outcome"]}"));
+                Assert.Equal(status == 503, retryAfter is not null);
+            }
         }
     }
 

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -16,6 +18,8 @@ namespace Raft.Tests.Collections;
 public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+
+    private static readonly X509Certificate2 KeyCertificate = CreateCertificate("keys");
 
     private readonly TemporaryDirectory _directory = new();
     private readonly int[] _ports = HostGroup.FreePorts(3);
@@ -41,6 +45,14 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
     public IReplicatedDictionary<string, TValue> Open<TValue>(string name, int server = 0)
         where TValue : notnull => new ReplicatedDictionary<string, TValue>(Client(server), name);
 
+    /// <summary>Creates a certificate that can encrypt data protection keys.</summary>
+    public static X509Certificate2 CreateCertificate(string name)
+    {
+        using var key = RSA.Create(2048);
+        return new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+            .CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
+    }
+
     public Task StartAsync(int server) => Task.Run(() =>
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
@@ -53,7 +65,7 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
             ["Raft:Hocon"] = "akka.stdout-loglevel = OFF",
             ["Shop:Discount"] = "1",
         });
-        CollectionsExample.Add(builder);
+        CollectionsExample.Add(builder, KeyCertificate);
         builder.Services.AddRaft(static raft => raft.AddGroup("own", static () => new BinaryCounter()));
         return (_hosts[server] = builder.Build()).StartAsync().WaitAsync(Timeout);
     });

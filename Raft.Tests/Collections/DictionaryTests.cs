@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Actor.Dsl;
 using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.XmlEncryption;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -350,7 +351,8 @@ public sealed class DictionaryTests : IDisposable
     public async Task Data_protection_uses_its_cached_keys_while_the_group_is_unavailable()
     {
         var services = new ServiceCollection().AddLogging();
-        services.AddDataProtection().PersistKeysToRaft("d");
+        services.AddDataProtection().PersistKeysToRaft("d")
+            .AddKeyManagementOptions(static keys => keys.XmlEncryptor = new NullXmlEncryptor());
         services.AddKeyedSingleton<IReplicatedDictionary<Guid, string>>("d", Open<Guid, string>());
         await using var process = services.BuildServiceProvider();
         var protector = process.GetDataProtector("cookies");

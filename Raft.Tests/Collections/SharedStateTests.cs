@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.XmlEncryption;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -202,7 +203,8 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     {
         var stored = new ReplicatedDictionary<Guid, string>(group.Client(0), "revoked");
         var services = new ServiceCollection().AddLogging();
-        services.AddDataProtection().PersistKeysToRaft("revoked");
+        services.AddDataProtection().PersistKeysToRaft("revoked")
+            .AddKeyManagementOptions(static keys => keys.XmlEncryptor = new NullXmlEncryptor());
         await using var process = services.AddKeyedSingleton<IReplicatedDictionary<Guid, string>>("revoked", stored)
             .BuildServiceProvider();
         var (keys, filter, now) = (process.GetRequiredService<IKeyManager>(), new KeyChangeFilter(), DateTimeOffset.UtcNow);
@@ -222,7 +224,8 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     [Trait("Category", LongTest.Category)]
     public async Task Key_ring_refresh_after_an_undecryptable_key_creates_no_further_key()
     {
-        using X509Certificate2 oldCertificate = CreateCertificate("old"), newCertificate = CreateCertificate("new");
+        using var oldCertificate = CollectionsGroup.CreateCertificate("old");
+        using var newCertificate = CollectionsGroup.CreateCertificate("new");
         var keys = new ReplicatedDictionary<Guid, string>(group.Client(0), "rollout");
         await using ServiceProvider oldProcess = Build(oldCertificate), newProcess = Build(newCertificate);
         var protector = oldProcess.GetDataProtector("cookies");
@@ -243,13 +246,6 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
             var services = new ServiceCollection().AddLogging();
             services.AddDataProtection().PersistKeysToRaft("rollout").ProtectKeysWithCertificate(certificate);
             return services.AddKeyedSingleton<IReplicatedDictionary<Guid, string>>("rollout", keys).BuildServiceProvider();
-        }
-
-        static X509Certificate2 CreateCertificate(string name)
-        {
-            using var key = RSA.Create(2048);
-            return new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
-                .CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
         }
     }
 }

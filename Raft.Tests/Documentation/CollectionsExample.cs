@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -12,7 +13,7 @@ namespace Raft.Tests.Documentation;
 /// </summary>
 public static class CollectionsExample
 {
-    public static void Add(IHostApplicationBuilder builder)
+    public static void Add(IHostApplicationBuilder builder, X509Certificate2 certificate)
     {
         // docs/guide/aspnet-core.md: add
         builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
@@ -20,7 +21,8 @@ public static class CollectionsExample
 
         // docs/guide/aspnet-core.md: end
         // docs/guide/aspnet-core.md: keys
-        builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
+        builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft()
+            .ProtectKeysWithCertificate(certificate);
 
         // docs/guide/aspnet-core.md: end
     }

@@ -1,5 +1,6 @@
 using System.Data;
 using Microsoft.AspNetCore.Mvc;
+using Raft.Actors.Client;
 using Raft.Actors.Protocol.Payloads;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
@@ -16,13 +17,16 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
 {
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
+        var commands = CommandScope.Enter();
         try
         {
             await next(context);
         }
         catch (RaftRequestException failed) when (!context.Response.HasStarted)
         {
-            await RespondAsync(context, ToProblem(context, failed), failed.Failure);
+            // A caller would repeat a request that is not done, and with it the commands that have succeeded.
+            var isPartial = failed.Outcome == RaftOutcome.NotDone && commands.MayHaveChangedData;
+            await RespondAsync(context, ToProblem(context, failed, isPartial), isPartial ? null : failed.Failure);
         }
         catch (Exception thrown)
             when (errors.CoversEndpoints && errors.IsMapped(thrown.GetType()) && !context.Response.HasStarted)
@@ -53,7 +57,7 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
     private static string Describe(RaftFailure failure) => failure switch
     {
         IdempotencyConflict { Outcome: RaftOutcome.NotDone } => "The idempotency key was used for another request.",
-        { Outcome: RaftOutcome.NotDone } => "The failed operation changed nothing. Earlier ones of this request are not undone.",
+        { Outcome: RaftOutcome.NotDone } => "The operation changed nothing.",
         { Outcome: RaftOutcome.Done } => "The operation was applied, but its result is unavailable.",
         _ => "The operation may have been applied.",
     };
@@ -73,21 +77,20 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
         return Results.Problem(problem).ExecuteAsync(context);
     }
 
-    private ProblemDetails ToProblem(HttpContext context, RaftRequestException failed)
+    private ProblemDetails ToProblem(HttpContext context, RaftRequestException failed, bool isPartial)
     {
         var failure = failed.Failure;
-        var problem = new ProblemDetails
-        {
-            Extensions = { ["failure"] = failure.GetType().Name, ["outcome"] = JsonResponse.Text(failure.Outcome) },
-        };
+        var outcome = JsonResponse.Text(isPartial ? RaftOutcome.Unknown : failure.Outcome);
+        var problem = new ProblemDetails { Extensions = { ["failure"] = failure.GetType().Name, ["outcome"] = outcome } };
 
-        // A domain error tells the caller that nothing was applied.
+        // The application has chosen the status of a domain error, which means that its own command was not applied.
         if (failed is { Outcome: RaftOutcome.NotDone, HandlerError: { } error } && errors.TryDescribe(error, problem))
         {
             return problem;
         }
 
-        if (failed is { Outcome: RaftOutcome.NotDone, HandlerError: { } thrown } && thrown.Is<InvalidCursorException>())
+        if (!isPartial && failed is { Outcome: RaftOutcome.NotDone, HandlerError: { } thrown }
+            && thrown.Is<InvalidCursorException>())
         {
             problem.Status = StatusCodes.Status400BadRequest;
             problem.Detail = thrown.Message;
@@ -95,6 +98,11 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
         }
 
         var status = StatusOf(failure);
+        if (isPartial && status != StatusCodes.Status500InternalServerError)
+        {
+            status = StatusCodes.Status504GatewayTimeout;
+        }
+
         var level = status switch
         {
             < StatusCodes.Status500InternalServerError => LogLevel.Information,
@@ -106,7 +114,12 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
 
         // Any failure's message may quote an exception, a row or a server's address.
         problem.Status = status;
-        problem.Detail = isDevelopment ? failure.Message : Describe(failure);
+        problem.Detail = (isDevelopment, isPartial) switch
+        {
+            (true, _) => failure.Message,
+            (_, true) => "A part of the request may have been applied.",
+            _ => Describe(failure),
+        };
         return problem;
     }
 }

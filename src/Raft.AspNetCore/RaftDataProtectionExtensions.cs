@@ -26,13 +26,16 @@ public static class RaftDataProtectionExtensions
     /// The name is invalid, or is already used by a dictionary in another group.
     /// </exception>
     /// <remarks>
-    /// Each process picks up a new or revoked key as soon as it receives the change. The keys are stored unencrypted unless
-    /// you also call a <c>ProtectKeysWith…</c> method. They are cached, so a running process serves requests while the group is
-    /// down, but one that starts then cannot protect or unprotect data until the group responds.
+    /// Each process picks up a new or revoked key as soon as it receives the change. The keys are cached, so a running
+    /// process serves requests while the group is down, but one that starts then cannot protect or unprotect data until the group
+    /// responds.
+    /// <para>Every client of the group can read the dictionary. So outside Development, the host refuses to start unless you call
+    /// a <c>ProtectKeysWith…</c> method, or set <see cref="KeyManagementOptions.XmlEncryptor"/> to a
+    /// <see cref="NullXmlEncryptor"/>.</para>
     /// </remarks>
     /// <example>
     /// <code>
-    /// builder.Services.AddDataProtection().PersistKeysToRaft();
+    /// builder.Services.AddDataProtection().PersistKeysToRaft().ProtectKeysWithCertificate(certificate);
     /// </code>
     /// </example>
     public static IDataProtectionBuilder PersistKeysToRaft(
@@ -57,6 +60,15 @@ public static class RaftDataProtectionExtensions
             new DictionaryXmlRepository(
                 provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name),
                 provider.GetService<IHostApplicationLifetime>()));
+        services.AddOptions<KeyManagementOptions>()
+            .Validate<IServiceProvider>(
+                static (options, provider) => options.XmlEncryptor is not null
+                    || (provider.GetService<IHostEnvironment>() is { } environment && environment.IsDevelopment()),
+                $"PersistKeysToRaft would store the data protection keys unencrypted in '{name}', so every client of group "
+                + $"'{group}' and every reader of an export could forge cookies. Call ProtectKeysWithCertificate or another "
+                + "ProtectKeysWith method. If you trust them all, call "
+                + "AddKeyManagementOptions(keys => keys.XmlEncryptor = new NullXmlEncryptor())")
+            .ValidateOnStart();
         services.AddSingleton<XmlKeyManager>().AddSingleton<RefreshingKeyManager>();
         services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<RefreshingKeyManager>());
         DecryptableKeyResolver.AddTo(services);

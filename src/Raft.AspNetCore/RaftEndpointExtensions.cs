@@ -99,10 +99,9 @@ public static class RaftEndpointExtensions
     }
 
     /// <summary>
-    /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>. After 503 the failed
-    /// call was not applied, and after 504 it may have been. The endpoint's earlier commands stay applied, so a retry of the
-    /// whole request repeats them (docs/guide/aspnet-core.md, Problem details). The response has the additional fields
-    /// <c>failure</c> and <c>outcome</c>.
+    /// Responds with problem details when an endpoint throws a <see cref="RaftRequestException"/>. After 503 none of
+    /// the request's commands was applied, and after 504 some may have been (docs/guide/aspnet-core.md, Problem details). The
+    /// response has the additional fields <c>failure</c> and <c>outcome</c>.
     /// </summary>
     /// <param name="app">The application. Call this method after <c>UseExceptionHandler</c>, if you use that.</param>
     /// <param name="rejections">

@@ -156,8 +156,18 @@ public sealed class BackupClient
     internal async Task<IReadOnlyList<string>> CancelRestoresAsync(BackupOptions options, CancellationToken cancellationToken)
     {
         var groups = Select(options);
-        var found = await Task.WhenAll(groups.Select(group => group.CancelRestoreAsync(cancellationToken))).ConfigureAwait(false);
-        return [.. groups.Where((_, position) => found[position]).Select(static group => group.Name)];
+        var requests = groups.Select(group => group.CancelRestoreAsync(cancellationToken)).ToList();
+        try
+        {
+            var found = await Task.WhenAll(requests).ConfigureAwait(false);
+            return [.. groups.Where((_, position) => found[position]).Select(static group => group.Name)];
+        }
+        catch (Exception failure) when (failure is BackupException or RaftRequestException
+            && requests.Exists(static request => request.IsCompletedSuccessfully))
+        {
+            throw new BackupException(
+                $"{failure.Message.TrimEnd('.')}. Other groups may have discarded their uploads", RaftOutcome.Unknown, failure);
+        }
     }
 
     /// <summary>Verifies a backup as it is stored, encoded or not.</summary>

@@ -52,7 +52,8 @@ internal static class InitCommand
             try
             {
                 using var response = await servers.SendAsync(HttpMethod.Post, path, body: null, cancellationToken);
-                if (response.StatusCode != HttpStatusCode.ServiceUnavailable || time.GetElapsedTime(startedAt) >= wait)
+                if (response.StatusCode is not (HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout)
+                    || time.GetElapsedTime(startedAt) >= wait)
                 {
                     return await FailoverHttpClient.ReadJsonAsync(response, cancellationToken);
                 }

@@ -33,6 +33,11 @@ public static class RaftDictionaryExtensions
         ArgumentNullException.ThrowIfNull(raft);
         raft.AddKeyedDictionary<TKey, TValue>(name, group);
         raft.Services?.AddUnkeyedDictionary<TKey, TValue>(name);
+        if (typeof(TKey) == typeof(string) && typeof(TValue) == typeof(long))
+        {
+            raft.Services?.AddRateLimitSupport();
+        }
+
         return raft;
     }
 

@@ -67,6 +67,15 @@ internal static class RaftServices
         });
     }
 
+    /// <summary>Prepares ASP.NET Core's middleware for replicated rate limiters, if the application has their package.</summary>
+    public static void AddRateLimitSupport(this IServiceCollection services)
+    {
+        if (Type.GetType("Raft.AspNetCore.RateLimiting.AsyncAcquisition, Raft.AspNetCore") is { } setup)
+        {
+            services.TryAddEnumerable(ServiceDescriptor.Singleton(setup.GetInterfaces().Single(), setup));
+        }
+    }
+
     /// <summary>
     /// Adds a hosted service that passes a copy of a dictionary to a callback, initially and after each change.
     /// </summary>

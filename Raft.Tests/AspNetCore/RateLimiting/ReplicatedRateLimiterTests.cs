@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Threading.RateLimiting;
 using Akka.Event;
 using Microsoft.Extensions.Time.Testing;
@@ -12,18 +13,22 @@ namespace Raft.Tests.AspNetCore.RateLimiting;
 /// <summary>Tests the limiters of several processes on one group, in virtual time.</summary>
 public sealed class ReplicatedRateLimiterTests
 {
-    private static readonly ReplicatedRateLimiterOptions Options = new() { PermitLimit = 5, Window = TimeSpan.FromSeconds(20) };
+    private static readonly ReplicatedRateLimiterOptions Options =
+        new() { PermitLimit = 5, Window = TimeSpan.FromSeconds(20), RefusesDuringOutage = false };
 
     private readonly RaftTestGroup _group = RaftTestGroup.ForDictionaries();
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task Limiters_of_three_processes_match_one_fixed_window(int seed)
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(3, false)]
+    [InlineData(4, true)]
+    public async Task Limiters_of_three_processes_match_one_fixed_window(int seed, bool isFake)
     {
         var random = new Random(seed);
-        RateLimiter[] limiters = [Create(Options), Create(Options), Create(Options)];
+        var counters = _group.GetDictionary<string, long>("limits");
+        var given = isFake ? ForwardingFake.Of(counters) : counters;
+        RateLimiter[] limiters = [.. Enumerable.Range(0, 3).Select(_ => new ReplicatedRateLimiter(given, "ann", Options))];
         _ = _group.Leader;
         var window = (Count: 0, End: TimeSpan.Zero);
         for (var step = 0; step < 60; step++)
@@ -50,11 +55,61 @@ public sealed class ReplicatedRateLimiterTests
     }
 
     [Theory]
+    [InlineData(100, 1)]
+    [InlineData(3, 1)]
+    [InlineData(100, 900)]
+    public async Task Limiter_with_another_limit_or_window_has_its_own_count(int limit, int seconds)
+    {
+        var logins = Create(Options with { PermitLimit = 3, Window = TimeSpan.FromSeconds(900) });
+        var other = Create(Options with { PermitLimit = limit, Window = TimeSpan.FromSeconds(seconds) });
+        _ = _group.Leader;
+        var granted = 0;
+        for (var round = 0; round < 5; round++)
+        {
+            Assert.True((await other.AcquireAsync()).IsAcquired);
+            granted += await CountGrantedAsync(logins, 2);
+            _group.Advance(TimeSpan.FromSeconds(2));
+        }
+
+        Assert.Equal(3, granted);
+    }
+
+    [Fact]
+    public void Limiter_without_a_choice_for_outages_is_refused()
+    {
+        var refused = Assert.Throws<ArgumentException>(() => Create(new() { PermitLimit = 1, Window = Options.Window }));
+
+        Assert.Contains(nameof(Options.RefusesDuringOutage), refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Limiter_waits_for_two_elections_even_after_one_with_a_short_timeout_has_given_up()
+    {
+        var sent = new Queue<(object Request, IActorRef Sender)>();
+        var actor = new CallbackActorRef(
+            new SimulatedWorld(1, new Trace(keepsText: false)), ActorRefs.Nobody.Path,
+            (request, sender) => sent.Enqueue((request, sender!)));
+        var counters = new ReplicatedDictionary<string, long>(new RaftClient(actor, new ManualEnvironment()), "limits");
+        var hasty = new ReplicatedRateLimiter(counters, "ann", Options with { Timeout = TimeSpan.FromMilliseconds(50) })
+            .AcquireAsync();
+        sent.Dequeue().Sender.Tell(new DeadlineExceeded(RaftOutcome.Unknown, 1, "silent"));
+        Assert.True((await hasty).IsAcquired);
+
+        var login = new ReplicatedRateLimiter(counters, "bob", Options).AcquireAsync().AsTask();
+
+        Assert.False(login.IsCompleted);
+
+        // By default, a silent leader is replaced within 2 s, and a split vote takes as long again.
+        Assert.True(Assert.IsType<ClientRequest>(Assert.Single(sent).Request).Timeout > TimeSpan.FromSeconds(4));
+    }
+
+    [Theory]
     [InlineData(false, 3)]
     [InlineData(true, 0)]
     public async Task Limiter_decides_alone_during_an_outage_and_shares_again_after_it(bool refuses, int expected)
     {
-        var limiter = Create(Options with { RefusesDuringOutage = refuses, Window = TimeSpan.FromHours(1) });
+        var options = Options with { RefusesDuringOutage = refuses, Window = TimeSpan.FromHours(1) };
+        var limiter = Create(options);
         _ = _group.Leader;
         Assert.True((await limiter.AcquireAsync(2)).IsAcquired);
         _group.Servers.ToList().ForEach(_group.Kill);
@@ -64,7 +119,7 @@ public sealed class ReplicatedRateLimiterTests
         _group.Servers.ToList().ForEach(_group.Start);
         _group.Advance(TimeSpan.FromHours(1.1));
         Assert.Equal(4, await CountGrantedAsync(limiter, 4));
-        Assert.Equal(1, await CountGrantedAsync(Create(Options), 4));
+        Assert.Equal(1, await CountGrantedAsync(Create(options), 4));
     }
 
     [Fact]
@@ -95,7 +150,7 @@ public sealed class ReplicatedRateLimiterTests
     [Fact]
     public async Task Counter_that_an_operator_has_set_without_a_time_blocks_for_one_window()
     {
-        await _group.GetDictionary<string, long>("limits").SetAsync("ann", 99);
+        await _group.GetDictionary<string, long>("limits").SetAsync("5/20000ms/ann", 99);
         var limiter = Create(Options);
 
         Assert.False((await limiter.AcquireAsync()).IsAcquired);
@@ -104,12 +159,12 @@ public sealed class ReplicatedRateLimiterTests
     }
 
     [Fact]
-    public async Task Synchronous_attempt_counts_nothing_and_a_limiter_is_idle_only_after_its_window()
+    public async Task Synchronous_attempt_is_an_error_and_a_limiter_is_idle_only_after_its_window()
     {
         var limiter = Create(Options);
         _ = _group.Leader;
 
-        Assert.False(limiter.AttemptAcquire().IsAcquired);
+        Assert.Throws<NotSupportedException>(() => limiter.AttemptAcquire());
         Assert.Equal(5, await CountGrantedAsync(limiter, 6));
         Assert.False(limiter.AttemptAcquire(0).IsAcquired);
         Assert.Null(limiter.IdleDuration);
@@ -131,6 +186,21 @@ public sealed class ReplicatedRateLimiterTests
 
     private ReplicatedRateLimiter Create(ReplicatedRateLimiterOptions options) =>
         new(_group.GetDictionary<string, long>("limits"), "ann", options);
+
+    /// <summary>An implementation of the interface that is not the library's.</summary>
+    public class ForwardingFake : DispatchProxy
+    {
+        private object? _target;
+
+        internal static T Of<T>(T target)
+        {
+            var fake = Create<T, ForwardingFake>();
+            (fake as ForwardingFake)!._target = target;
+            return fake;
+        }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => targetMethod!.Invoke(_target, args);
+    }
 
     private sealed class ManualEnvironment : ClientEnvironment
     {

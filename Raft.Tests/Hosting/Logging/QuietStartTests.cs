@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using Akka.Event;
 using Akka.Hosting.Logging;
+using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.XmlEncryption;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -124,7 +126,8 @@ public sealed class QuietStartTests : IDisposable
     {
         var servers = $"Servers=n1@127.0.0.1:{HostGroup.FreePorts(1)[0]},n2@127.0.0.1:1";
         var builder = TestApplication.CreateBuilder("Production", "ServerId=n1", servers, $"Storage:Directory={_directory.Path}");
-        builder.Services.AddDataProtection().PersistKeysToRaft();
+        builder.Services.AddDataProtection().PersistKeysToRaft()
+            .AddKeyManagementOptions(static keys => keys.XmlEncryptor = new NullXmlEncryptor());
         await using var app = builder.Build();
         var keys = app.Services.GetRequiredService<IKeyManager>();
 

@@ -26,6 +26,6 @@ public sealed class PickupDesk(
         && await codes.TryCommitAsync(change => change.Remove(order, ifVersion: issued.Version));
 
     /// <summary>Allows three attempts per order and minute, so that nobody can guess a code.</summary>
-    public RateLimiter CreateLimiter(string order) =>
-        new ReplicatedRateLimiter(attempts, order, new() { PermitLimit = 3, Window = TimeSpan.FromMinutes(1) });
+    public RateLimiter CreateLimiter(string order) => new ReplicatedRateLimiter(
+        attempts, order, new() { PermitLimit = 3, Window = TimeSpan.FromMinutes(1), RefusesDuringOutage = true });
 }

@@ -67,6 +67,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
             var (status, reason) = failure.Failure switch
             {
                 ConfigurationRefused refused => (StatusCodes.Status409Conflict, refused.Reason),
+                { Outcome: RaftOutcome.Unknown } => (StatusCodes.Status504GatewayTimeout, failure.Message),
                 _ => (StatusCodes.Status503ServiceUnavailable, failure.Message),
             };
             await JsonResponse.ErrorAsync(context, status, reason, failure.Outcome);

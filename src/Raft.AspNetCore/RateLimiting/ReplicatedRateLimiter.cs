@@ -1,6 +1,5 @@
 using System.Threading.RateLimiting;
 using Raft.AspNetCore.RateLimiting;
-using Raft.Collections.StateMachine;
 
 namespace Raft.Collections;
 
@@ -9,10 +8,11 @@ namespace Raft.Collections;
 /// (docs/guide/aspnet-core.md, Rate limits). Thread-safe.
 /// </summary>
 /// <remarks>
-/// Only <see cref="RateLimiter.AcquireAsync"/> grants permits, because it must ask the group.
-/// <see cref="RateLimiter.AttemptAcquire"/> refuses them without counting, after which ASP.NET Core's middleware calls the other.
-/// There is no queue. A refusal has <see cref="MetadataName.RetryAfter"/>.
-/// <para>If the group fails, no request waits for it: see <see cref="ReplicatedRateLimiterOptions.RefusesDuringOutage"/>.</para>
+/// Only <see cref="RateLimiter.AcquireAsync"/> grants permits, because it must ask the group. ASP.NET Core's middleware calls
+/// only that method once the application has added a dictionary of <c>string</c> and <c>long</c>. There is no queue. A refusal
+/// has <see cref="MetadataName.RetryAfter"/>.
+/// <para><see cref="RateLimiter.AttemptAcquire"/> throws <see cref="NotSupportedException"/> for any permit. If it refused, a
+/// caller that then tries the other method would take two permits from each limiter that it asks before this one.</para>
 /// </remarks>
 public sealed class ReplicatedRateLimiter : RateLimiter
 {
@@ -20,9 +20,7 @@ public sealed class ReplicatedRateLimiter : RateLimiter
     private static readonly TimeSpan RefusalMemory = TimeSpan.FromSeconds(1);
 
     private readonly ReplicatedRateLimiterOptions _options;
-    private readonly KeyIncrement _increment;
-    private readonly CounterOutage _group;
-    private readonly TimeProvider _time;
+    private readonly PermitCounter _counter;
     private readonly Lock _lock = new();
 
     // The window as this process knows it: the group's latest response, and the permits granted without the group since.
@@ -34,22 +32,28 @@ public sealed class ReplicatedRateLimiter : RateLimiter
 
     /// <summary>Creates a limiter without contacting the group.</summary>
     /// <param name="counters">A dictionary that <c>AddDictionary</c> has added.</param>
-    /// <param name="key">The key of the count, such as a user's name. Two limits need different keys or dictionaries.</param>
+    /// <param name="key">
+    /// Whose requests are counted, such as a user's name. Limiters share a count if they have the same key, limit and window.
+    /// </param>
     /// <param name="options">The limit.</param>
-    /// <exception cref="ArgumentException">An option is out of range, or the dictionary is a fake.</exception>
+    /// <exception cref="ArgumentException">An option is out of range, or <c>RefusesDuringOutage</c> is not set.</exception>
     public ReplicatedRateLimiter(IReplicatedDictionary<string, long> counters, string key, ReplicatedRateLimiterOptions options)
     {
         ArgumentNullException.ThrowIfNull(counters);
+        ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.PermitLimit);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
-        var dictionary = counters as ReplicatedDictionary<string, long> ?? throw new ArgumentException(
-            $"A '{counters.GetType()}' cannot count permits; use a dictionary of AddDictionary or of RaftTestGroup.",
-            nameof(counters));
+        if (!options.HasOutageChoice)
+        {
+            throw new ArgumentException(
+                $"{nameof(options.RefusesDuringOutage)} is not set, and no default suits every limit. Set it to true to refuse "
+                + "requests while the group cannot count them, as for logins. Set it to false to let each process count alone.",
+                nameof(options));
+        }
+
         _options = options;
-        _increment = dictionary.CreateIncrement(key, delta: 0, options.Window) with { Max = options.PermitLimit };
-        _group = CounterOutage.Of(dictionary.Client);
-        _time = dictionary.Client.Time;
+        _counter = PermitCounter.Create(counters, key, options);
         _usedAt = Now;
     }
 
@@ -67,7 +71,7 @@ public sealed class ReplicatedRateLimiter : RateLimiter
         }
     }
 
-    private TimeSpan Now => _time.GetElapsedTime(0);
+    private TimeSpan Now => _counter.Time.GetElapsedTime(0);
 
     private long KnownCount => Now < _window.End ? _window.Count : 0;
 
@@ -88,11 +92,18 @@ public sealed class ReplicatedRateLimiter : RateLimiter
     /// <inheritdoc />
     protected override RateLimitLease AttemptAcquireCore(int permitCount)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(permitCount, _options.PermitLimit);
+        if (permitCount > 0)
+        {
+            throw new NotSupportedException(
+                "A replicated rate limiter must ask its group, so call AcquireAsync. ASP.NET Core's middleware does that if you "
+                + "call AddDictionary<string, long> in AddRaft, configure it in AddRateLimiter, and call UseRateLimiter() "
+                + "without options.");
+        }
+
         lock (_lock)
         {
             // No permits is the way to ask whether any are left.
-            return new Lease(permitCount == 0 && KnownCount < _options.PermitLimit, retryAfter: null);
+            return KnownCount < _options.PermitLimit ? PermitLease.Granted : PermitLease.Refused;
         }
     }
 
@@ -114,26 +125,29 @@ public sealed class ReplicatedRateLimiter : RateLimiter
             }
         }
 
-        var result = await _group.TryIncrementAsync(_increment with { Delta = permitCount }, _options.Timeout, cancellationToken)
-            .ConfigureAwait(false);
+        var counted = await _counter.TryCountAsync(permitCount, cancellationToken).ConfigureAwait(false);
         lock (_lock)
         {
-            return Decide(permitCount, result is null ? TryGrantAlone(permitCount) : Record(result));
+            if (counted is not { } response)
+            {
+                return Decide(permitCount, TryGrantAlone(permitCount));
+            }
+
+            Record(response);
+            return response.IsGranted ? Grant() : Refuse(response.TimeLeft);
         }
     }
 
     private bool HasRoomFor(int permits) => KnownCount <= _options.PermitLimit - permits;
 
-    private bool Record(KeyValueResult result)
+    private void Record(PermitCount response)
     {
         // Concurrent requests continue in any order.
-        if (result.Version >= _response.Version)
+        if (response.Version >= _response.Version)
         {
-            _response = (result.Version, Now);
-            _window = (result.Number, Now + TimeSpan.FromMilliseconds(result.TimeToLive ?? 0));
+            _response = (response.Version, Now);
+            _window = (response.Count, Now + response.TimeLeft);
         }
-
-        return result.Kind == KeyValueResultKind.Incremented;
     }
 
     private bool TryGrantAlone(int permits)
@@ -147,28 +161,18 @@ public sealed class ReplicatedRateLimiter : RateLimiter
         return true;
     }
 
-    private Lease Decide(int permits, bool isGranted)
-    {
-        if (isGranted)
-        {
-            _granted++;
-            return new Lease(isAcquired: true, retryAfter: null);
-        }
+    private PermitLease Decide(int permits, bool isGranted) =>
+        isGranted ? Grant() : Refuse(HasRoomFor(permits) ? _options.Timeout : _window.End - Now);
 
-        _refused++;
-        return new Lease(isAcquired: false, HasRoomFor(permits) ? _options.Timeout : _window.End - Now);
+    private PermitLease Grant()
+    {
+        _granted++;
+        return PermitLease.Granted;
     }
 
-    private sealed class Lease(bool isAcquired, TimeSpan? retryAfter) : RateLimitLease
+    private PermitLease Refuse(TimeSpan retryAfter)
     {
-        public override bool IsAcquired => isAcquired;
-
-        public override IEnumerable<string> MetadataNames => retryAfter is null ? [] : [MetadataName.RetryAfter.Name];
-
-        public override bool TryGetMetadata(string metadataName, out object? metadata)
-        {
-            metadata = metadataName == MetadataName.RetryAfter.Name ? retryAfter : null;
-            return metadata is not null;
-        }
+        _refused++;
+        return new PermitLease(isAcquired: false, retryAfter);
     }
 }

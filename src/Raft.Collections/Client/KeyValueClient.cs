@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using Raft.Actors.Client;
 using Raft.Actors.Common.Logging;
 using Raft.Collections.StateMachine;
 
@@ -41,11 +42,12 @@ internal sealed class KeyValueClient(RaftClient client)
         cancellationToken.ThrowIfCancellationRequested();
         var applied = await client.RequestAsync<Applied>(new Apply(increment.Encode()), timeout, cancellationToken)
             .ConfigureAwait(false);
-        return KeyValueResult.Decode(BytesOf(applied.Result))?.Kind == KeyValueResultKind.NotANumber
+        var result = ResultOf(applied);
+        return result.Kind == KeyValueResultKind.NotANumber
             ? throw new RaftRequestException(new InvalidRequest(
                     "the key was not incremented, because its value is no 64-bit integer; set it to a number, or remove it"))
                 .WithKey(Encoding.UTF8.GetString(increment.Key.Span))
-            : ResultOf(applied);
+            : result;
     }
 
     public async Task<(T Result, ReadResult Response)> ReadAsync<T>(Read read, CancellationToken cancellationToken)
@@ -127,13 +129,26 @@ internal sealed class KeyValueClient(RaftClient client)
         }
     }
 
-    private static KeyValueResult ResultOf(Applied applied) => KeyValueResult.Decode(BytesOf(applied.Result)) switch
+    private static KeyValueResult ResultOf(Applied applied) => Decode(applied) switch
     {
         null => throw UnexpectedResult(applied.Result, RaftOutcome.Unknown),
         { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
         { Refusal: { } exceeded } => throw new RaftRequestException(exceeded),
         var result => result,
     };
+
+    private static KeyValueResult? Decode(Applied applied)
+    {
+        var result = KeyValueResult.Decode(BytesOf(applied.Result));
+        if (result?.Kind is not (null or KeyValueResultKind.Written or KeyValueResultKind.Deleted or KeyValueResultKind.Committed
+            or KeyValueResultKind.Incremented or KeyValueResultKind.PrefixDeleted or KeyValueResultKind.PrefixHasMore))
+        {
+            // The entry was applied, but the store has refused the change.
+            CommandScope.Current?.OnNotDone();
+        }
+
+        return result;
+    }
 
     private static ReadOnlyMemory<byte> BytesOf(object? result) =>
         result is ReadOnlyMemory<byte> bytes ? bytes : result as byte[];

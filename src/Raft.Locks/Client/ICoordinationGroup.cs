@@ -1,3 +1,4 @@
+using Raft.Actors.Client;
 using Raft.Locks.Messages;
 
 namespace Raft.Locks.Client;
@@ -29,6 +30,12 @@ internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
     public async Task<CoordinationResult> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        if (command is not Add)
+        {
+            // A lock only guards a request's changes, so it does not make the request unsafe to repeat.
+            CommandScope.Leave();
+        }
+
         // Renewals bypass the client's session, so that the application's pending commands cannot delay them and make locks
         // expire.
         var bytes = CoordinationJson.Write(command);
