@@ -396,6 +396,20 @@ public sealed class CoordinatorTests
         Assert.Equal(new Counted(3), Send(new Add("visits", -2)));
     }
 
+    [Theory]
+    [InlineData(GroupLevel.CheckedCounters - 1, long.MaxValue, 1, long.MinValue)]
+    [InlineData(GroupLevel.CheckedCounters, long.MaxValue, 1, long.MaxValue)]
+    [InlineData(GroupLevel.CheckedCounters, long.MinValue, -1, long.MinValue)]
+    public void Overflow_of_a_counter_is_refused_if_the_level_allows(int level, long value, long delta, long expected)
+    {
+        _level = level;
+        Send(new Add("visits", value));
+
+        Assert.Equal(level >= GroupLevel.CheckedCounters, Send(new Add("visits", delta)) is Refused);
+
+        Assert.Equal(new Counted(expected), Send(new Add("visits", 0)));
+    }
+
     [Fact]
     public void Commands_that_exceed_a_limit_are_rejected_and_existing_state_is_kept()
     {

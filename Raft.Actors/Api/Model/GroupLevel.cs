@@ -37,6 +37,12 @@ internal static class GroupLevel
     /// </summary>
     public const int RealTimeExpiry = 4;
 
+    /// <summary>
+    /// Also from level 4 on, a lock group refuses an addition that overflows a counter. At a lower level the sum wraps around,
+    /// and the client takes the addition back.
+    /// </summary>
+    public const int CheckedCounters = 4;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Newest = 4;
 
@@ -52,6 +58,7 @@ internal static class GroupLevel
         (ExactExpiry, "increments of keys, deletions by prefix, and keys that are absent as soon as their time has passed"),
         (EnteringAcquire, "locks over HTTP in one commit"),
         (RealTimeExpiry, "keys whose time runs during an outage, and is not lost by a conditional write"),
+        (CheckedCounters, "counters that refuse an overflow before anybody sees it"),
     ];
 
     // Statuses compare their lists by reference.

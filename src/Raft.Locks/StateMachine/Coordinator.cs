@@ -74,6 +74,7 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
         {
             Acquire { EnterFor: { } timeToLive } acquire when command.Level >= GroupLevel.EnteringAcquire =>
                 EnterAndAcquire(acquire, timeToLive, command.Revision),
+            Add add when command.Level >= GroupLevel.CheckedCounters && Overflows(add) => add.RefuseOverflow(),
             var other => Execute(other, command.Revision),
         };
         _feed?.AppliedTogether(command.Revision, CollectionsMarshal.AsSpan(_changes));
@@ -401,6 +402,8 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
         Set(proclaim.Name, changed);
         return new Done();
     }
+
+    private bool Overflows(Add add) => add.Overflows(_counters.GetValueOrDefault(add.Name));
 
     private CoordinationResult AddToCounter(Add add)
     {
