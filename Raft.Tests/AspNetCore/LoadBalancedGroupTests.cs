@@ -273,6 +273,11 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
             using var response = await _http.SendAsync(request);
             context.Response.StatusCode = (int)response.StatusCode;
             context.Response.ContentType = response.Content.Headers.ContentType?.ToString();
+            foreach (var (name, values) in response.Headers.Where(static header => header.Key.StartsWith('X')))
+            {
+                context.Response.Headers[name] = values.ToArray();
+            }
+
             await response.Content.CopyToAsync(context.Response.Body);
         }
     }

@@ -139,10 +139,11 @@ public sealed class ServerClientTests : IAsyncLifetime
                 return type is null ? Results.Ok() : Results.Text(body, type);
             },
             isMarked: false);
+        using var directory = new TemporaryDirectory();
         string[] commands =
         [
             "kv put key value", "kv delete key", "kv get key", "replica erase", "backup cancel-restore", "lock show job",
-            "replica skip 1 1", "debug log --level debug",
+            "replica skip 1 1", "debug log --level debug", $"debug bundle {directory["bundle.zip"]}",
         ];
 
         foreach (var command in commands)

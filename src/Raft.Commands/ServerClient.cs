@@ -224,7 +224,8 @@ internal static class ServerClient
             {
                 "application/json" => await response.Content.ReadAsByteArrayAsync(cancellationToken)
                     is [(byte)'{', (byte)'\n' or (byte)'\r', .., (byte)'}', (byte)'\n'],
-                "text/plain" => resource is "log" or "settings",
+                "text/plain" => resource is "log" or "settings"
+                    && await response.Content.ReadAsByteArrayAsync(cancellationToken) is [] or [.., (byte)'\n'],
                 "text/event-stream" => resource == "watch",
                 "application/octet-stream" => response.Headers.Contains(KeyHeaders.AppliedRevision)
                     || request.RequestUri!.Segments[^1] is "backup" or "export" or "restore",

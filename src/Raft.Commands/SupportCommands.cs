@@ -49,11 +49,16 @@ internal static class SupportCommands
         var urls = options.UrlsOf(parsed);
         var variables = options.VariablesOf(parsed);
         var collected = await Task.WhenAll(urls.Select(url => CollectAsync(url, variables, cancellationToken)));
+        if (!collected.SelectMany(static parts => parts).Any(static part => part.IsCollected))
+        {
+            throw new HttpRequestException($"no server has supplied a part of the bundle: {OneLine.Of(collected[0][0].Text)}");
+        }
+
         await using var written = PrivateFiles.CreateStandalone(file);
         await using var bundle = new ZipArchive(written, ZipArchiveMode.Create);
         foreach (var (url, texts) in urls.Zip(collected))
         {
-            foreach (var ((name, _), content) in Parts.Zip(texts))
+            foreach (var ((name, _), (content, _)) in Parts.Zip(texts))
             {
                 await using var part = await bundle.CreateEntry($"{url.Host}-{url.Port}/{name}").OpenAsync(cancellationToken);
                 await using var text = new StreamWriter(part);
@@ -66,7 +71,7 @@ internal static class SupportCommands
     }
 
     /// <summary>Returns a server's parts. All requests overlap, so that silent servers cost one timeout.</summary>
-    private static async Task<string[]> CollectAsync(
+    private static async Task<(string Text, bool IsCollected)[]> CollectAsync(
         Uri url, Func<string, string?> variables, CancellationToken cancellationToken)
     {
         using var probed = new FailoverHttpClient([url], BundleTimeout, variables);
@@ -76,17 +81,18 @@ internal static class SupportCommands
         return await parts;
     }
 
-    private static async Task<string> ReadPartAsync(FailoverHttpClient server, string path, CancellationToken cancellationToken)
+    private static async Task<(string Text, bool IsCollected)> ReadPartAsync(
+        FailoverHttpClient server, string path, CancellationToken cancellationToken)
     {
         try
         {
             using var response = await server.SendAsync(HttpMethod.Get, path, cancellationToken: cancellationToken);
-            return await response.Content.ReadAsStringAsync(cancellationToken);
+            return (await response.Content.ReadAsStringAsync(cancellationToken), response.IsSuccessStatusCode);
         }
         catch (HttpRequestException exception)
         {
             // Record the failure, because an unreachable server is relevant to the bug report.
-            return exception.Message + Environment.NewLine;
+            return (exception.Message + Environment.NewLine, false);
         }
     }
 

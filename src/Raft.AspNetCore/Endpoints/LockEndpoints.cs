@@ -264,7 +264,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         }
 
         var name = LockRequest.ParseName(target);
-        var response = await CounterAddition.ApplyAsync(group, new Add(name, delta), settings.RequestTimeout, context.RequestAborted);
+        var response = await CounterAddition.ApplyAsync(
+            group, new Add(name, delta), settings.RequestTimeout, context.RequestAborted);
         await (response is Counted counted ? WriteOkAsync(context, new { counted.Value }) : WriteRefusalAsync(context, response));
     }
 }
