@@ -15,12 +15,17 @@ internal sealed class ClientSessionState(ActorPath clientPath)
 {
     private const int MaxIdleResults = 256;
 
+    // A renewal waits behind the commands in flight, on the link and in the leader's journal. This fills a link of 100 MiB/s
+    // whose round trip takes 80 ms.
+    private const long MaxPendingBytes = 8 * 1024 * 1024;
+
     private static readonly IComparer<ClientCall> OperatorsFirst = Comparer<ClientCall>.Create(static (left, right) =>
         (left.OnOverload != OverloadPolicy.Overtake, left.Number)
             .CompareTo((right.OnOverload != OverloadPolicy.Overtake, right.Number)));
 
     private readonly LinkedList<ClientCall> _pending = new();
     private long _sequence;
+    private long _pendingBytes;
     private int _maxWindow;
     private int _window;
     private int _completedInRound;
@@ -65,8 +70,8 @@ internal sealed class ClientSessionState(ActorPath clientPath)
     public ClientCall? Newest => _pending.Last?.Value;
 
     /// <summary>Whether a session exists and can take another command.</summary>
-    public bool HasCapacity =>
-        Id > 0 && IsInWindow(_sequence + 1) && LowestPendingSequence > _retriedAt && Count < SlowStart.Window;
+    public bool HasCapacity => Id > 0 && IsInWindow(_sequence + 1) && LowestPendingSequence > _retriedAt
+        && Count < SlowStart.Window && _pendingBytes < MaxPendingBytes;
 
     /// <summary>
     /// Whether the client is idle while the group retains many of its results. They count towards the byte limit of all
@@ -99,6 +104,7 @@ internal sealed class ClientSessionState(ActorPath clientPath)
     {
         _reportedSequence = LowestPendingSequence;
         _sequence++;
+        _pendingBytes += call.PayloadBytes;
         call.Position = _pending.AddLast(call);
         call.Session = CreateStamp(call, _sequence, _reportedSequence);
     }
@@ -128,6 +134,7 @@ internal sealed class ClientSessionState(ActorPath clientPath)
     {
         _pending.Remove(call.Position!);
         call.Position = null;
+        _pendingBytes -= call.PayloadBytes;
         if (_window < _maxWindow && ++_completedInRound >= _window)
         {
             _completedInRound = 0;

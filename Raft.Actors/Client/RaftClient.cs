@@ -82,7 +82,7 @@ public sealed partial class RaftClient
     /// <summary>The client's settings; the defaults if it was created from an actor alone.</summary>
     internal RaftClientSettings Settings { get; }
 
-    internal ClientEnvironment Environment { get; }
+    internal ClientEnvironment Environment { get; private init; }
 
     internal TimeProvider Time => Environment.Time;
 
@@ -274,6 +274,12 @@ public sealed partial class RaftClient
     /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
     internal Task<Applied> ApplyWithPolicyAsync(Apply command, OverloadPolicy policy, CancellationToken cancellationToken) =>
         AskAsync<Applied>(new ClientRequest(command, Settings.Timeout) { OnOverload = policy }, cancellationToken);
+
+    /// <summary>
+    /// Returns this client for a caller that is an actor. Its tasks continue on the thread that delivers the response, so they
+    /// need no thread pool, and must do no more than send a message.
+    /// </summary>
+    internal RaftClient Inline() => new(Actor, Settings) { Environment = new InlineEnvironment(Time) };
 
     /// <summary>
     /// Returns a reference to the server at a position in the client's current view: the local server, the leader, then the

@@ -1,5 +1,4 @@
 using Raft.Locks;
-using Raft.Locks.Client;
 using Raft.Locks.Messages;
 using Raft.Tests.Infrastructure;
 
@@ -68,7 +67,7 @@ public sealed class CoordinationClientTests : CoordinationTest
     {
         var connection = Connect();
         var shortTimeout = Settings with { RequestTimeout = TimeSpan.FromSeconds(1) };
-        await using var first = new CoordinationClient(connection, shortTimeout, Time, static () => "a");
+        await using var first = ClientOf(connection, "a", shortTimeout);
         await using var second = ClientOf(Connect(), "b");
         var held = await first.AcquireAsync("door");
         connection.IsDisconnected = true;
@@ -139,17 +138,58 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.True((await AdvanceUntil(waiting))!.IsHeld);
     }
 
-    /// <summary>
-    /// With two tasks waiting for locks, one may already have registered a new owner incarnation when the other learns that
-    /// the old one has ended.
-    /// </summary>
     [Fact]
-    public async Task Ending_an_owner_incarnation_is_idempotent()
+    public async Task Stop_reports_the_loss_of_held_locks_and_not_of_released_ones()
     {
-        var incarnation = await OwnerIncarnation.StartAsync(Connect(), Settings, Time, "a", default);
-        await incarnation.DisposeAsync();
-        incarnation.Expire();
-        Assert.True(incarnation.IsExpired);
+        var client = ClientOf(Connect(), "a");
+        var (released, held) = (await client.AcquireAsync("door"), await client.AcquireAsync("window"));
+        await released!.DisposeAsync();
+
+        await client.DisposeAsync();
+
+        Assert.Equal((false, true), (released.Lost.IsCancellationRequested, held!.Lost.IsCancellationRequested));
+    }
+
+    [Fact]
+    public async Task Process_that_has_begun_to_stop_takes_no_lock_and_keeps_those_that_it_has()
+    {
+        using var stopping = new CancellationTokenSource();
+        await using var client = ClientOf(Connect(), "a");
+        await using var other = ClientOf(Connect(), "b");
+        client.StopAcquiringOn(stopping.Token);
+        var (own, foreign) = (await client.AcquireAsync("window"), await other.AcquireAsync("door"));
+        var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan);
+
+        await stopping.CancelAsync();
+        await AdvanceAsync(2 * Settings.TimeToLive);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => client.AcquireAsync("gate"));
+        Assert.Empty((await other.InspectAsync(foreign!.Name)).Waiting);
+        Assert.True(own!.IsHeld);
+    }
+
+    [Fact]
+    public async Task Stop_without_a_quorum_waits_for_the_group_only_once()
+    {
+        using var stopping = new CancellationTokenSource();
+        var connection = Connect();
+        var client = ClientOf(connection, "a");
+        client.StopAcquiringOn(stopping.Token);
+        var held = await Task.WhenAll(client.AcquireAsync("door"), client.AcquireAsync("window"), client.AcquireAsync("gate"));
+        connection.IsDisconnected = true;
+        await stopping.CancelAsync();
+        var start = Time.GetUtcNow();
+
+        await AdvanceUntil(Task.Run(async () =>
+        {
+            await held[0]!.DisposeAsync();
+            await held[1]!.DisposeAsync();
+            await client.DisposeAsync();
+            return true;
+        }));
+
+        Assert.InRange((Time.GetUtcNow() - start).TotalSeconds, 3, 4);
     }
 
     /// <summary>
@@ -247,7 +287,7 @@ public sealed class CoordinationClientTests : CoordinationTest
     }
 
     [Theory]
-    [InlineData(false, 10.1)]
+    [InlineData(false, 3.4)]
     [InlineData(true, 0.2)]
     public async Task Waiter_without_notifications_gets_the_lock_later(bool isPreviousRelease, double seconds)
     {

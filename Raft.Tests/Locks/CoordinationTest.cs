@@ -31,10 +31,14 @@ public abstract class CoordinationTest
         return new(this);
     }
 
-    private protected CoordinationClient ClientOf(Connection connection, string name)
+    private protected CoordinationClient ClientOf(Connection connection, string name, CoordinationSettings? settings = null)
     {
         var incarnations = 0;
-        return new CoordinationClient(connection, Settings, Time, () => $"{name}{++incarnations}");
+        var environment = new LockEnvironment(Time, () => $"{name}{++incarnations}", InlineActors.Spawn)
+        {
+            StartThread = static run => ThreadPool.QueueUserWorkItem(_ => run()),
+        };
+        return new CoordinationClient(connection, settings ?? Settings, environment);
     }
 
     /// <summary>Advances the clock in small steps. Each waits for the work that the previous one has caused.</summary>
@@ -124,14 +128,14 @@ public abstract class CoordinationTest
             return CoordinationJson.ReadResult((byte[])result!);
         }
 
-        public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
+        public async Task<(ReadOnlyMemory<byte> Result, long Revision)> ReadAsync(
+            CoordinationQuery query, CancellationToken cancellationToken)
         {
             Interlocked.Increment(ref _reads);
             await WaitForConnectionAsync(Settings.PollInterval, cancellationToken).ConfigureAwait(false);
             lock (test._log)
             {
-                ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-                return CoordinationJson.ReadResource((byte[])test._coordinator.Query(query)!) with { Revision = test._index };
+                return ((byte[])test._coordinator.Query((ReadOnlyMemory<byte>)CoordinationJson.Write(query))!, test._index);
             }
         }
 

@@ -41,9 +41,9 @@ public sealed class CoordinatorTests
     public async Task Claim_of_a_new_owner_takes_one_command_if_the_level_allows(int level, int commands)
     {
         _level = level;
-        var claim = new EnteringClaim(new Acquire("door", "a", 0), TimeToLive, command => Task.FromResult(Send(command)));
+        var claim = new RequestClaim(group: null!, new("door", "a", 0), TimeToLive, command => Task.FromResult(Send(command)));
 
-        Assert.IsType<Granted>(await claim.SendAsync());
+        Assert.IsType<Granted>(await claim.AcquireAsync(TimeSpan.Zero, TimeProvider.System, default));
 
         Assert.Equal((commands, "a"), (_index, Assert.Single(Inspect("door").Holders).Claim.Owner));
         Send(claim.Leave);

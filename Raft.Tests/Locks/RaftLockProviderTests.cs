@@ -131,25 +131,48 @@ public sealed class RaftLockProviderTests : CoordinationTest
     }
 
     [Fact]
-    public async Task Abandoned_handle_is_released_when_it_is_garbage_collected()
+    [Trait("Category", LongTest.Category)]
+    public async Task Semaphore_is_refused_while_it_is_held_with_a_size_on_the_other_side_of_the_limit()
+    {
+        var limit = new CoordinationLimits().PermitsPerResource;
+        await using var client = ClientOf(Connect(), "a");
+        var provider = new RaftLockProvider(client);
+        var (small, large) = (provider.CreateSemaphore("desks", limit), provider.CreateSemaphore("desks", limit + 1));
+        await using (await small.AcquireAsync())
+        {
+            await Assert.ThrowsAsync<CoordinationException>(() => large.AcquireAsync().AsTask());
+        }
+
+        // Only the last shard stays held.
+        var handles = await Task.WhenAll(Enumerable.Range(0, limit).Select(_ => large.AcquireAsync().AsTask()));
+        await using (await large.AcquireAsync())
+        {
+            await Task.WhenAll(handles.Select(static handle => handle.DisposeAsync().AsTask()));
+            await Assert.ThrowsAsync<CoordinationException>(() => small.AcquireAsync().AsTask());
+        }
+
+        Assert.NotNull(await small.TryAcquireAsync());
+    }
+
+    [Fact]
+    public async Task Handle_that_is_garbage_collected_keeps_its_lock()
     {
         await using var client = ClientOf(Connect(), "a");
         var job = new RaftLockProvider(client).CreateLock("job");
-        var lost = Abandon(job);
+        var handle = Abandon(job);
 
-        // The thread that acquired the lock may still reference the handle for a moment.
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (!lost.IsCancellationRequested)
+        await Poll.UntilPassedAsync(async () =>
         {
-            await Task.Delay(10, timeout.Token);
+            await AdvanceAsync(Settings.PollInterval);
             GC.Collect();
             GC.WaitForPendingFinalizers();
-        }
+            Assert.False(handle.IsAlive);
+        });
+        await AdvanceAsync(Settings.TimeToLive);
 
-        await using var next = await job.TryAcquireAsync();
-        Assert.NotNull(next);
+        Assert.Null(await job.TryAcquireAsync());
 
         [MethodImpl(MethodImplOptions.NoInlining)]
-        static CancellationToken Abandon(IDistributedLock job) => job.Acquire().HandleLostToken;
+        static WeakReference Abandon(IDistributedLock job) => new(job.Acquire());
     }
 }

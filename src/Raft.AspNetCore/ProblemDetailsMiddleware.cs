@@ -22,7 +22,7 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
         {
             await next(context);
         }
-        catch (RaftRequestException failed) when (!context.Response.HasStarted)
+        catch (Exception thrown) when (FailureOf(thrown) is { } failed && !context.Response.HasStarted)
         {
             // A caller would repeat a request that is not done, and with it the commands that have succeeded.
             var isPartial = failed.Outcome == RaftOutcome.NotDone && commands.MayHaveChangedData;
@@ -53,6 +53,10 @@ internal sealed partial class ProblemDetailsMiddleware(RaftErrorMap errors, bool
         (SessionExpired, _) => StatusCodes.Status503ServiceUnavailable,
         (_, var status) => status,
     };
+
+    // The lock client reports the host's stop as a cancellation.
+    private static RaftRequestException? FailureOf(Exception thrown) =>
+        (thrown is OperationCanceledException ? thrown.InnerException : thrown) as RaftRequestException;
 
     private static string Describe(RaftFailure failure) => failure switch
     {

@@ -45,6 +45,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         {
             var runtime = StartRuntime();
             runtime.IsStoppedByHost = true;
+            runtime.HostStopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
             return runtime;
         });
         _logging = ChooseLogging();

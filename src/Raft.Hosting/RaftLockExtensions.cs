@@ -85,7 +85,8 @@ public static class RaftLockExtensions
         services.TryAddTransient<TService>();
         services.AddKeyedSingleton(name, (provider, _) => new ElectedServiceRunner(
             name, typeof(TService), provider.GetRequiredService<CoordinationClient>(),
-            provider.GetRequiredService<IServiceScopeFactory>(), provider.GetRequiredService<ILogger<TService>>()));
+            provider.GetRequiredService<IServiceScopeFactory>(), provider.GetRequiredService<ILogger<TService>>(),
+            provider.GetRequiredService<RaftRuntime>().HostStopping));
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<ElectedServiceRunner>(name));
         services.AddHealthChecks().Add(new HealthCheckRegistration(
             $"raft-service-{name}", provider => provider.GetRequiredKeyedService<ElectedServiceRunner>(name), null, null));

@@ -49,6 +49,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         {
             var client = CreateLockClient(Builder.Locks?.Settings);
             client.IsStoppedByRuntime = true;
+            client.StopAcquiringOn(HostStopping);
             return client;
         });
 
@@ -117,6 +118,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// too early.
     /// </summary>
     internal bool IsStoppedByHost { get; set; }
+
+    /// <summary>A token that is cancelled once the host has begun to stop.</summary>
+    internal CancellationToken HostStopping { get; set; }
 
     internal RaftBuilder Builder => Settings.Builder;
 

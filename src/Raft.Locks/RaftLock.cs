@@ -11,7 +11,8 @@ namespace Raft.Locks;
 /// same <see cref="CoordinationLimits"/>, so all processes adapt in the same way, and locks that an older release could
 /// acquire keep their resource names.
 /// </summary>
-internal sealed class RaftLock(CoordinationClient client, string name, int permits) : IDistributedLock, IDistributedSemaphore
+internal sealed class RaftLock(CoordinationClient client, string name, int permits, bool isSemaphore)
+    : IDistributedLock, IDistributedSemaphore
 {
     // How long a caller waits in the first shard's queue before it tries the other shards again.
     private static readonly TimeSpan ShardRetryInterval = TimeSpan.FromSeconds(1);
@@ -61,6 +62,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     {
         var started = client.Time.GetTimestamp();
         var resource = name.Length > 0 ? name : HashedName();
+        var isSharded = false;
         HeldResource? held;
         try
         {
@@ -68,6 +70,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
         }
         catch (CoordinationException failure) when (failure.Refusal?.MaxPermits is { } shardSize)
         {
+            isSharded = true;
             held = await AcquireShardedAsync(shardSize, Remaining, cancellationToken).ConfigureAwait(false);
         }
         catch (CoordinationException failure) when (failure.Refusal?.MaxNameLength is not null)
@@ -75,11 +78,62 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
             held = await client.AcquireAsync(HashedName(), Remaining(), permits, cancellationToken).ConfigureAwait(false);
         }
 
+        if (held is not null && isSemaphore)
+        {
+            await RequireOneSizeAsync(held, isSharded, Remaining, cancellationToken).ConfigureAwait(false);
+            if (!held.IsHeld)
+            {
+                await held.DisposeAsync().ConfigureAwait(false);
+                return await TryAcquireCoreAsync(timeout == Timeout.InfiniteTimeSpan ? timeout : Remaining(), cancellationToken)
+                    .ConfigureAwait(false);
+            }
+        }
+
         return held is null ? null : new RaftLockHandle(held);
 
         TimeSpan Remaining() => timeout == Timeout.InfiniteTimeSpan
             ? TimeSpan.MaxValue
             : TimeSpan.FromTicks(Math.Max(0, (timeout - client.Time.GetElapsedTime(started)).Ticks));
+    }
+
+    /// <summary>
+    /// Releases a permit if the semaphore is also held with a size on the other side of the limit, and so under other names. Each
+    /// side looks after it has acquired, so one of two that acquire together sees the other.
+    /// </summary>
+    private async Task RequireOneSizeAsync(
+        HeldResource held, bool isSharded, Func<TimeSpan> remaining, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await IsHeldWithOtherSizeAsync(isSharded, remaining, cancellationToken).ConfigureAwait(false))
+            {
+                var other = isSharded ? "smaller" : "larger";
+                throw new CoordinationException($"maxCount = {permits}: '{name}' has a {other} one, as long as anybody holds it");
+            }
+        }
+        catch
+        {
+            await held.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task<bool> IsHeldWithOtherSizeAsync(bool isSharded, Func<TimeSpan> remaining, CancellationToken token)
+    {
+        var unsharded = name.Length > 0 && name.Length <= new CoordinationLimits().NameLength ? name : HashedName();
+        while (true)
+        {
+            try
+            {
+                return isSharded
+                    ? (await client.InspectAsync(unsharded, token).ConfigureAwait(false)).Holders.Count > 0
+                    : await client.IsAnyHeldAsync($"{HashedName()}/", token).ConfigureAwait(false);
+            }
+            catch (RaftRequestException failure) when (!failure.IsPermanent && remaining() > TimeSpan.Zero)
+            {
+                // The read has taken its whole timeout, and the caller waits out the outage.
+            }
+        }
     }
 
     /// <summary>

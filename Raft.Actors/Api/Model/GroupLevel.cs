@@ -43,6 +43,12 @@ internal static class GroupLevel
     /// </summary>
     public const int CheckedCounters = 4;
 
+    /// <summary>
+    /// Also from level 4 on, a lock's waiter that has no request open is passed over, and keeps its place. A free lock can then
+    /// have waiters, and a snapshot of locks names the absent ones.
+    /// </summary>
+    public const int AbsentWaiters = 4;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Newest = 4;
 
@@ -59,6 +65,7 @@ internal static class GroupLevel
         (EnteringAcquire, "locks over HTTP in one commit"),
         (RealTimeExpiry, "keys whose time runs during an outage, and is not lost by a conditional write"),
         (CheckedCounters, "counters that refuse an overflow before anybody sees it"),
+        (AbsentWaiters, "locks that pass over an HTTP caller between its requests"),
     ];
 
     // Statuses compare their lists by reference.

@@ -44,6 +44,14 @@ internal class ClientEnvironment
         new(IsSingleThreaded ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
+/// <summary>An environment whose callers continue on the thread that delivers their response.</summary>
+internal sealed class InlineEnvironment(TimeProvider time) : ClientEnvironment
+{
+    public override TimeProvider Time => time;
+
+    public override bool IsSingleThreaded => true;
+}
+
 /// <summary>Replaces the clients' environment. Akka.NET finds a setup only by its exact type, so this one is sealed.</summary>
 internal sealed class ClientSetup(ClientEnvironment environment) : Setup
 {

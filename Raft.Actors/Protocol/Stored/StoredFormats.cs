@@ -126,8 +126,9 @@ internal static class StoredFormats
     /// <summary>KeyValueSnapshot in Raft.Collections. Version 5 relates the keys' clock to real time.</summary>
     public static readonly StoredFormat Keys = new("a snapshot of a key-value store", oldest: 4, written: [4, 4, 4, 5]);
 
-    /// <summary>CoordinationSnapshot in Raft.Locks.</summary>
-    public static readonly StoredFormat Locks = new("a snapshot of locks", oldest: 2, written: 2) { IsImplicit = true };
+    /// <summary>CoordinationSnapshot in Raft.Locks. Version 3 has absent waiters. Its group's level is its mark.</summary>
+    public static readonly StoredFormat Locks =
+        new("a snapshot of locks", oldest: 2, written: [2, 2, 2, 3]) { IsImplicit = true };
 
     /// <summary>Schema, PageTrailer and CheckpointMark in Raft.Persistence.</summary>
     public static readonly StoredFormat EntityDatabase = new("the database of the entities", oldest: 5, written: 5);

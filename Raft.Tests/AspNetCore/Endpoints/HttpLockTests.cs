@@ -17,6 +17,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     private const string OverloadMarker = "unwelcome";
 
     private long _logTime;
+    private int _level = GroupLevel.Newest;
     private HttpApiFixture _host = null!;
 
     public async Task InitializeAsync() => _host = await HttpApiFixture.StartAsync(
@@ -38,6 +39,46 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.NotNull(await held.TryAcquireAsync(TimeSpan.Zero));
 
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Post, "/locks/job?owner=next")).Status);
+    }
+
+    [Theory]
+    [InlineData(GroupLevel.AbsentWaiters, false)]
+    [InlineData(GroupLevel.AbsentWaiters, true)]
+    [InlineData(GroupLevel.AbsentWaiters - 1, false)]
+    [InlineData(GroupLevel.AbsentWaiters - 1, true)]
+    public async Task Caller_that_has_left_does_not_keep_the_lock_from_the_next(int level, bool disconnects)
+    {
+        _level = level;
+        var held = (await SendAsync(HttpMethod.Post, "/locks/l?owner=slow")).Number("token");
+        foreach (var number in Enumerable.Range(1, 3))
+        {
+            using var disconnection = new CancellationTokenSource();
+            var path = $"/locks/l?owner=gone{number}&wait-ms={(disconnects ? 5000 : 1)}";
+            var waiting = _host.Client.PostAsync(path, null, disconnection.Token);
+            await Poll.UntilPassedAsync(async () =>
+                Assert.Equal(number, (await SendAsync(HttpMethod.Get, "/locks/l")).Body.GetProperty("waiting").GetArrayLength()));
+            await (disconnects ? disconnection.CancelAsync() : waiting);
+        }
+
+        await SendAsync(HttpMethod.Delete, $"/locks/l?owner=slow&token={held}");
+
+        // The log time stands still, so no place expires.
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Post, "/locks/l?owner=next&wait-ms=5000")).Status);
+    }
+
+    [Fact]
+    public async Task Waiter_that_was_passed_over_keeps_its_place()
+    {
+        var first = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
+        await SendAsync(HttpMethod.Post, "/locks/l?owner=early&wait-ms=1");
+        await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={first}");
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Post, "/locks/l?owner=b")).Status);
+
+        var late = await SendAsync(HttpMethod.Post, "/locks/l?owner=late&wait-ms=1");
+        var early = await SendAsync(HttpMethod.Post, "/locks/l?owner=early&wait-ms=1");
+
+        Assert.Contains("with 1 waiters ahead", late.Text("error"), StringComparison.Ordinal);
+        Assert.Contains("with 0 waiters ahead", early.Text("error"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -304,7 +345,8 @@ public sealed class HttpLockTests : IAsyncLifetime
 
     private Func<IRaftRequest, object?> Locks()
     {
-        var handler = HttpApiFixture.UnreplicatedHandler(new Coordinator(), () => Volatile.Read(ref _logTime));
+        var handler = HttpApiFixture.UnreplicatedHandler(
+            new Coordinator(), () => Volatile.Read(ref _logTime), () => Volatile.Read(ref _level));
         return request =>
             request is Apply { Command: byte[] bytes } && bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(OverloadMarker)) >= 0
                 ? new Overloaded(1, TimeSpan.FromSeconds(1))

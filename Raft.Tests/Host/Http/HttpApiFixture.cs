@@ -95,7 +95,8 @@ internal sealed class HttpApiFixture : IAsyncDisposable
         UnreplicatedHandler(new KeyValueStateMachine(), static () => 0);
 
     /// <summary>Creates a request handler that applies each command immediately to the given state machine.</summary>
-    public static Func<IRaftRequest, object?> UnreplicatedHandler(IStateMachine machine, Func<long> logTime)
+    public static Func<IRaftRequest, object?> UnreplicatedHandler(
+        IStateMachine machine, Func<long> logTime, Func<int>? level = null)
     {
         var index = 0L;
         return request =>
@@ -107,7 +108,7 @@ internal sealed class HttpApiFixture : IAsyncDisposable
                     var command = new Command(index, 1, bytes, null, apply.Extensions, Timestamp: 0)
                     {
                         LogTime = logTime(),
-                        Level = GroupLevel.Newest,
+                        Level = level?.Invoke() ?? GroupLevel.Newest,
                     };
                     return new Applied(index, 1, machine.Apply(command));
                 case Read read:

@@ -40,6 +40,24 @@ public sealed class ElectedServiceTests : CoordinationTest
     }
 
     [Fact]
+    public async Task Host_that_has_begun_to_stop_ends_its_service_at_once_and_starts_none()
+    {
+        using var stopping = new CancellationTokenSource();
+        using var holder = await StartAsync(Connect(), "a", stopping.Token);
+        var run = await NextRunAsync();
+        using var standby = await StartAsync(Connect(), "b", stopping.Token);
+        await AdvanceAsync(Settings.PollInterval);
+
+        await stopping.CancelAsync();
+        await AdvanceAsync(Settings.TimeToLive);
+
+        Assert.True(run.Stopping.IsCancellationRequested);
+        Assert.False(_runs.Reader.TryPeek(out _));
+        await using var other = ClientOf(Connect(), "c");
+        Assert.NotNull(await other.AcquireAsync("job"));
+    }
+
+    [Fact]
     public async Task Failed_service_moves_and_degrades_its_health_but_a_finished_one_stays()
     {
         using var first = await StartAsync(Connect(), "a");
@@ -89,13 +107,14 @@ public sealed class ElectedServiceTests : CoordinationTest
 
     private Task<Run> NextRunAsync() => _runs.Reader.ReadAsync().AsTask().WaitAsync(RunTimeout);
 
-    private async Task<ElectedServiceRunner> StartAsync(Connection connection, string name)
+    private async Task<ElectedServiceRunner> StartAsync(
+        Connection connection, string name, CancellationToken hostStopping = default)
     {
         var services = new ServiceCollection().AddSingleton(_runs).AddTransient<Job>().BuildServiceProvider();
         var runner = new ElectedServiceRunner(
             "job", typeof(Job), ClientOf(connection, name), services.GetRequiredService<IServiceScopeFactory>(),
-            NullLogger.Instance);
-        await runner.StartAsync(default);
+            NullLogger.Instance, hostStopping);
+        await runner.StartAsync(CancellationToken.None);
         return runner;
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Akka;
 using Akka.Actor;
@@ -12,15 +13,24 @@ namespace Raft.AkkaCluster.Leases;
 /// The coordination clients shared by an actor system's Akka leases. Leases with the same settings share a client, so one
 /// command renews them all. A client starts when its first lease is acquired.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Akka never disposes an extension; the token source has no timer.")]
 internal sealed class LeaseClients : IExtension
 {
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<LeaseGroup, Lazy<CoordinationClient>> _clients = new();
+    private readonly CancellationTokenSource _leaving = new();
     private int _started;
 
     private LeaseClients(ExtendedActorSystem system)
     {
         _system = system;
+
+        // Until this phase, a shard may have to start here for the messages that the process still handles.
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterLeave, "raft-leases-leaving", async () =>
+        {
+            await _leaving.CancelAsync().ConfigureAwait(false);
+            return Done.Instance;
+        });
 
         // Stop in the last possible phase. Lease holders release their leases earlier.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-leases", StopAsync);
@@ -33,7 +43,12 @@ internal sealed class LeaseClients : IExtension
     public Func<CoordinationClient> ClientOf(LeaseSettings settings)
     {
         var group = LeaseGroup.Read(settings, _system.Settings.Config, RaftRuntime.SettingsOf(_system));
-        var client = _clients.GetOrAdd(group, _ => new Lazy<CoordinationClient>(() => Start(group)));
+        var client = _clients.GetOrAdd(group, _ => new Lazy<CoordinationClient>(() =>
+        {
+            var started = Start(group);
+            started.StopAcquiringOn(_leaving.Token);
+            return started;
+        }));
         return () => client.Value;
     }
 

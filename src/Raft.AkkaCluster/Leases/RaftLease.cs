@@ -116,7 +116,7 @@ public sealed class RaftLease : Lease
         }
         catch (OperationCanceledException) when (!timeoutSource.IsCancellationRequested)
         {
-            // Release was called before the lease was granted.
+            // Release was called before the lease was granted, or the actor system has begun to leave its cluster.
             return false;
         }
         catch (Exception failure) when (failure is OperationCanceledException or RaftRequestException { IsPermanent: false })
@@ -189,7 +189,7 @@ public sealed class RaftLease : Lease
             }
         }
 
-        resource?.ReleaseInBackground();
+        _ = resource?.DisposeAsync().AsTask();
         return false;
     }
 }

@@ -22,7 +22,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     // may wait.
     private const long QueuePositionTtlMs = 10_000;
 
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
+    private readonly DepartedWaiters _departed =
+        new(() => new LockGroup(gateway, client: null, Deadline.After(settings.RequestTimeout)), settings.RequestTimeout);
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> resolve)
     {
@@ -85,7 +86,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     private async Task InspectAsync(HttpContext context, LockGroup group)
     {
         var request = LockRequest.Read(Target(context), static () => string.Empty);
-        var found = await group.InspectAsync(request.Name, context.RequestAborted);
+        var found = await group.InspectAsync(new Inspect(request.Name), context.RequestAborted);
         await WriteOkAsync(context, new
         {
             Holders = found.Holders.Select(
@@ -105,77 +106,79 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         var acquire = new Acquire(
             request.Name, request.Claim.Owner, request.Claim.Ticket, request.Wait > TimeSpan.Zero, request.Permits,
             TimeToLive: request.TimeToLive);
-        var claim = new EnteringClaim(
-            acquire, QueueTimeOf(request), command => group.ApplyAsync(command, settings.RequestTimeout, context.RequestAborted));
+        var claim = new RequestClaim(
+            group, acquire, QueueTimeOf(request), command => group.ApplyAsync(command, settings.RequestTimeout, default));
         var client = context.Connection.RemoteIpAddress;
+        _departed.Remove(acquire.Name, acquire.Owner);
         bool isHeld;
         try
         {
-            isHeld = await AcquireAsync(context, group, request, acquire, claim)
-                && !context.RequestAborted.IsCancellationRequested;
+            isHeld = await AcquireAsync(context, group, request, claim);
         }
-        catch (Exception failure) when (!request.HasExplicitOwner && (claim.HasEntered || !IsNotDone(failure)))
+        catch (Exception failure) when (
+            !request.HasExplicitOwner && (claim.HasEntered || !IsNotDone(failure))
+            && context.Response is not { HasStarted: true, StatusCode: StatusCodes.Status200OK })
         {
             // The failure's response must not wait for the end of an outage.
-            _ = RemoveOwnerAsync(client, claim.Leave);
+            _ = CleanUpAsync(client, claim.Leave);
             throw;
+        }
+        finally
+        {
+            if (request.HasExplicitOwner && claim.Departure is { } departure)
+            {
+                _ = CleanUpAsync(client, departure);
+            }
+            else if (request.HasExplicitOwner && claim.Queued is { PassesOver: null })
+            {
+                _departed.Add(acquire, TimeSpan.FromMilliseconds(QueueTimeOf(request)));
+            }
         }
 
         if (!isHeld && !request.HasExplicitOwner)
         {
-            await RemoveOwnerAsync(client, claim.Leave);
+            await CleanUpAsync(client, claim.Leave);
         }
     }
 
     /// <summary>Acquires the lock, and writes the response.</summary>
-    /// <returns>Whether the response granted the lock.</returns>
-    private async Task<bool> AcquireAsync(
-        HttpContext context, LockGroup group, LockRequest request, Acquire acquire, EnteringClaim claim)
+    /// <returns>Whether the client may have received the lock.</returns>
+    private async Task<bool> AcquireAsync(HttpContext context, LockGroup group, LockRequest request, RequestClaim claim)
     {
         var name = request.Name;
         var aborted = context.RequestAborted;
 
         // Limit the wait, so that the lock still has a useful time to live when the response arrives, and the response
         // arrives before the request times out.
-        var waitDeadline = Deadline.After(request.Wait)
-            .AtMost(TimeSpan.FromMilliseconds(QueueTimeOf(request)) / 2)
-            .AtMost(settings.RequestTimeout / 2);
-        var grants = new GrantWatcher(group, acquire.Owner, TimeProvider.System, RetryInterval);
-        while (true)
+        var maxWait = new[] { request.Wait, TimeSpan.FromMilliseconds(QueueTimeOf(request)) / 2, settings.RequestTimeout / 2 };
+        switch (await claim.AcquireAsync(maxWait.Min(), TimeProvider.System, aborted))
         {
-            var remaining = waitDeadline.Remaining;
-            var (result, _) = await grants.AcquireAsync(acquire, claim.SendAsync, remaining, aborted);
-            switch (result)
-            {
-                case Granted granted:
-                    if (request.Value is { } value
-                        && await ProclaimAsync(group, new Proclaim(name, granted.Token, value), aborted)
-                            is var proclaimed and not Done)
-                    {
-                        await WriteRefusalAsync(context, proclaimed);
-                        return false;
-                    }
+            case Granted granted:
+                if (request.Value is { } value
+                    && await ProclaimAsync(group, new(name, granted.Token, value), aborted) is var proclaimed and not Done)
+                {
+                    await WriteRefusalAsync(context, proclaimed);
+                    return false;
+                }
 
-                    await WriteOkAsync(context, new { request.Owner, granted.Token, TimeToLiveMs = request.TimeToLive });
-                    return true;
-                case Held held:
-                    await WriteConflictAsync(context, $"'{name}' is held by {request.OwnerNameOf(new LockClaim(held.Owner, 0))}");
-                    return false;
-                case Waiting waiting when remaining == TimeSpan.Zero:
-                    await WriteConflictAsync(
-                        context,
-                        $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; "
-                            + (request.HasExplicitOwner
-                                ? $"retry with the same owner within {QueueTimeOf(request)} ms to keep the queue position"
-                                : "pass the parameter 'owner' to keep the queue position across retries"));
-                    return false;
-                case Waiting:
-                    // After a grant, the next command starts the holder's time to live, and issues the token that it gets.
-                    break;
-                case var refused:
-                    await WriteRefusalAsync(context, refused);
-                    return false;
-            }
+                // A client that disconnects once the response has begun may have read it.
+                aborted.ThrowIfCancellationRequested();
+                await WriteOkAsync(context, new { request.Owner, granted.Token, TimeToLiveMs = request.TimeToLive });
+                return true;
+            case Held held:
+                await WriteConflictAsync(context, $"'{name}' is held by {request.OwnerNameOf(new LockClaim(held.Owner, 0))}");
+                return false;
+            case Waiting waiting:
+                await WriteConflictAsync(
+                    context,
+                    $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; "
+                        + (request.HasExplicitOwner
+                            ? $"retry with the same owner within {QueueTimeOf(request)} ms to keep the queue position"
+                            : "pass the parameter 'owner' to keep the queue position across retries"));
+                return false;
+            case var refused:
+                await WriteRefusalAsync(context, refused);
+                return false;
         }
 
         static Task WriteConflictAsync(HttpContext context, string reason) =>
@@ -202,22 +205,22 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     }
 
     /// <summary>
-    /// Removes an owner that will not be used again, even if its client has disconnected. If the group does not respond in
+    /// Sends a command for a request that has ended, even if its client has disconnected. If the group does not respond in
     /// time, the owner expires after its time to live.
     /// </summary>
-    private async Task RemoveOwnerAsync(IPAddress? client, Leave leave)
+    private async Task CleanUpAsync(IPAddress? client, CoordinationCommand command)
     {
         var deadline = Deadline.After(settings.RequestTimeout);
         while (deadline.Remaining > TimeSpan.Zero)
         {
             try
             {
-                await new LockGroup(gateway, client, deadline).ApplyAsync(leave, settings.RequestTimeout, CancellationToken.None);
+                await new LockGroup(gateway, client, deadline).ApplyAsync(command, settings.RequestTimeout, default);
                 return;
             }
             catch (GatewayFailureException)
             {
-                await Task.Delay(RetryInterval);
+                await Task.Delay(RequestClaim.RetryInterval);
             }
         }
     }

@@ -19,27 +19,24 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
     public async Task<CoordinationResult> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
         CoordinationJson.ReadResult(ResultOrThrow(await gateway.WriteAsync(
-            CoordinationJson.Write(command), session: null, client, deadline.AtMost(timeout), cancellationToken)));
+            CoordinationJson.Write(command), session: null, client, deadline.AtMost(timeout), cancellationToken)).Span);
 
-    /// <summary>Reads a resource's holders and waiters.</summary>
+    /// <summary>Runs a query.</summary>
     /// <exception cref="GatewayFailureException">The read failed or timed out.</exception>
-    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
+    public async Task<(ReadOnlyMemory<byte> Result, long Revision)> ReadAsync(
+        CoordinationQuery query, CancellationToken cancellationToken)
     {
-        ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-        var response = await gateway.ReadAsync(new Read(query), client, deadline, cancellationToken);
-        return CoordinationJson.ReadResource(ResultOrThrow(response)) with
-        {
-            Revision = ((GatewayResponse.Completed)response).Index,
-        };
+        ReadOnlyMemory<byte> bytes = CoordinationJson.Write(query);
+        var response = await gateway.ReadAsync(new Read(bytes), client, deadline, cancellationToken);
+        return (ResultOrThrow(response), ((GatewayResponse.Completed)response).Index);
     }
 
     /// <inheritdoc />
     public Task<ChangesRead> PollAsync(byte[] key, long after, CancellationToken cancellationToken) =>
         gateway.PollLeaderAsync(after, key, cancellationToken);
 
-    private static ReadOnlySpan<byte> ResultOrThrow(GatewayResponse response) => response is GatewayResponse.Completed completed
-        ? completed.Result.Span
-        : throw new GatewayFailureException(response);
+    private static ReadOnlyMemory<byte> ResultOrThrow(GatewayResponse response) =>
+        response is GatewayResponse.Completed completed ? completed.Result : throw new GatewayFailureException(response);
 }
 
 /// <summary>A request to Raft was rejected, or its outcome is unknown.</summary>

@@ -13,7 +13,8 @@ namespace Raft.Hosting.Elections;
 /// would then stop one server after the other.
 /// </remarks>
 internal sealed partial class ElectedServiceRunner(
-    string name, Type type, CoordinationClient locks, IServiceScopeFactory scopes, ILogger logger)
+    string name, Type type, CoordinationClient locks, IServiceScopeFactory scopes, ILogger logger,
+    CancellationToken hostStopping)
     : BackgroundService, IHealthCheck
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
@@ -34,19 +35,25 @@ internal sealed partial class ElectedServiceRunner(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        while (!stoppingToken.IsCancellationRequested)
+        // The host stops its services only after the web server has drained, and another process can take over long before.
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, hostStopping);
+        while (!stopping.IsCancellationRequested && !hostStopping.IsCancellationRequested)
         {
             try
             {
-                await RunOnceAsync(stoppingToken).ConfigureAwait(false);
+                await RunOnceAsync(stopping.Token).ConfigureAwait(false);
             }
-            catch (Exception cause) when (cause is not OperationCanceledException || !stoppingToken.IsCancellationRequested)
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested || hostStopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception cause)
             {
                 var count = (RecentFailure?.Count ?? 0) + 1;
                 _failure = new Failure(cause.GetType().Name, locks.Time.GetTimestamp(), count);
                 var backoff = Backoff.Exponential(MinBackoff, MaxBackoff, count, Random.Shared);
                 LogFailed(logger, name, backoff, cause);
-                await locks.Time.DelayAsync(backoff, stoppingToken).ConfigureAwait(false);
+                await locks.Time.DelayAsync(backoff, stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

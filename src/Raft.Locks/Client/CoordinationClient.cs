@@ -1,6 +1,9 @@
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json;
 using Raft.Locks.Client;
 using Raft.Locks.Messages;
 
@@ -30,35 +33,35 @@ public sealed class CoordinationClient : IAsyncDisposable
 {
     private readonly ICoordinationGroup _group;
     private readonly CoordinationSettings _settings;
-    private readonly TimeProvider _time;
-    private readonly Func<string> _newName;
-    private readonly CancellationTokenSource _stopping = new();
-    private readonly PendingReleases _releases = new();
+    private readonly LockEnvironment _environment;
+    private readonly IActorRef _actor;
 
-    // Ensures that only one caller at a time starts a new incarnation.
-    private readonly SemaphoreSlim _startLock = new(1);
-    private OwnerIncarnation? _incarnation;
-    private long _lastTicket;
-    private int _isStopped;
+    [SuppressMessage("Usage", "CA2213", Justification = "It has no timer, and the actor cancels it after the disposal.")]
+    private readonly CancellationTokenSource _terminated = new();
+    private CancellationToken _processStopping;
+    private bool _isStopped;
 
     /// <summary>Initializes a client without contacting the group.</summary>
     /// <param name="client">The client of the coordinator's group.</param>
     /// <param name="settings">The time to live and timeouts; <see langword="null"/> for the defaults.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public CoordinationClient(RaftClient client, CoordinationSettings? settings = null)
-        : this(new CoordinationGroup(client), settings ?? new(), TimeProvider.System, NewName)
+        : this(
+            new CoordinationGroup(client), settings ?? new(), LockEnvironment.Of(client), new CoordinationGroup(client.Inline()))
     {
     }
 
-    internal CoordinationClient(ICoordinationGroup group, CoordinationSettings settings, TimeProvider time, Func<string> newName)
+    /// <summary>Initializes a client. Its actor may have another way to the group, which needs no thread pool.</summary>
+    internal CoordinationClient(
+        ICoordinationGroup group, CoordinationSettings settings, LockEnvironment environment, ICoordinationGroup? ofActor = null)
     {
         _group = group;
         _settings = settings.Validate();
-        _time = time;
-        _newName = newName;
+        _environment = environment;
+        _actor = environment.Spawn(Props.Create<LockActor>(ofActor ?? group, settings, environment, _terminated));
     }
 
-    internal TimeProvider Time => _time;
+    internal TimeProvider Time => _environment.Time;
 
     /// <summary>
     /// Whether the Raft runtime stops this client, which makes disposal a no-op. A DI container would otherwise release the
@@ -83,80 +86,27 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// </returns>
     /// <exception cref="RaftRequestException">The group did not respond in time. Nothing is held.</exception>
     /// <exception cref="CoordinationException">The coordinator rejected the request.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled, or the host is stopping. Nothing is held.</exception>
     /// <exception cref="ObjectDisposedException">This client was disposed. Nothing is held.</exception>
     public async Task<HeldResource?> AcquireAsync(
         string name, TimeSpan? waitUpTo = null, int permits = 1, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        await _releases.WaitAsync(name).WaitAsync(cancellationToken).ConfigureAwait(false);
-        var startedAt = _time.GetTimestamp();
-        var incarnation = (OwnerIncarnation?)null;
-        var claim = new LockClaim(name, 0);
-        var isUnresolved = true;
-        try
+        var startedAt = Time.GetTimestamp();
+        while (true)
         {
-            while (true)
+            cancellationToken.ThrowIfCancellationRequested();
+            var wait = waitUpTo == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue
+                : (waitUpTo ?? TimeSpan.Zero) - Time.GetElapsedTime(startedAt);
+            var held = await ClaimAsync(name, wait, permits, cancellationToken).ConfigureAwait(false);
+            held?.Client = this;
+            if (held is null || (held.IsHeld && !_processStopping.IsCancellationRequested))
             {
-                var remaining = waitUpTo == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue
-                    : (waitUpTo ?? TimeSpan.Zero) - _time.GetElapsedTime(startedAt);
-                try
-                {
-                    if (incarnation is null)
-                    {
-                        incarnation = await GetIncarnationAsync(cancellationToken).ConfigureAwait(false);
-                        claim = NextClaim(incarnation);
-                    }
-
-                    var acquire = new Acquire(
-                        name, claim.Owner, claim.Ticket, remaining > TimeSpan.Zero, permits, incarnation.Number);
-                    var (result, token) = await incarnation.Grants
-                        .AcquireAsync(acquire, () => ApplyAsync(acquire, cancellationToken), remaining, cancellationToken)
-                        .ConfigureAwait(false);
-
-                    // Only the command finds out whether an owner that was not renewed meanwhile still exists.
-                    result = token is not null && !incarnation.IsExpired ? new Granted(token.Value) : result;
-                    switch (result)
-                    {
-                        case Granted granted:
-                            isUnresolved = false;
-                            return new HeldResource(this, incarnation, name, claim, granted.Token);
-                        case Held or Refused:
-                            isUnresolved = false;
-                            return result is Held ? null : throw CoordinationException.From(result);
-                        case Expired:
-                            // The owner expired while the group was unreachable. Register as a new owner, which joins the end
-                            // of the wait queue.
-                            incarnation.Expire();
-                            incarnation = null;
-                            break;
-                        case Outdated:
-                            // A concurrent claim of this process with a higher ticket number was applied first, so retry with
-                            // a new number.
-                            claim = NextClaim(incarnation);
-                            break;
-                        case Waiting when remaining <= TimeSpan.Zero:
-                            return null;
-                        case Waiting:
-                            break;
-                        default:
-                            throw CoordinationException.From(result);
-                    }
-                }
-                catch (RaftRequestException failure) when (!failure.IsPermanent && remaining > TimeSpan.Zero)
-                {
-                    // A caller that waits for the resource also waits out an outage, and keeps its queue position if the
-                    // group recovers in time.
-                    await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
-                }
+                return held;
             }
-        }
-        finally
-        {
-            if (isUnresolved && incarnation is not null)
-            {
-                // The claim may be queued, or even granted if a response was lost. Release it in the background.
-                _releases.Add(name, ReleaseAsync(incarnation, name, claim));
-            }
+
+            // The permit was lost, or the stop began, on the way from the actor to this thread.
+            await held.DisposeAsync().ConfigureAwait(false);
         }
     }
 
@@ -168,7 +118,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return _group.InspectAsync(name, cancellationToken);
+        return _group.InspectAsync(new Inspect(name), cancellationToken);
     }
 
     /// <summary>
@@ -189,7 +139,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         {
             if (await TryInspectAsync(name, cancellationToken).ConfigureAwait(false) is not { } current)
             {
-                await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(_settings.PollInterval, Time, cancellationToken).ConfigureAwait(false);
                 continue;
             }
 
@@ -227,21 +177,27 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// </summary>
     internal async ValueTask StopAsync(bool isLeaving)
     {
-        if (Interlocked.Exchange(ref _isStopped, 1) == 1)
+        if (!Interlocked.Exchange(ref _isStopped, true))
         {
-            return;
+            await AskAsync(stopped => new LockEvent.Stop(isLeaving, stopped)).ConfigureAwait(false);
+            _actor.Tell(PoisonPill.Instance, ActorRefs.NoSender);
         }
+    }
 
-        // Cancel any registration in progress, and prevent new ones.
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _startLock.WaitAsync().ConfigureAwait(false);
-        if (_incarnation is { } incarnation)
-        {
-            await incarnation.StopAsync(isLeaving).ConfigureAwait(false);
-        }
+    /// <summary>Lets the client take no lock once a token says that its process has begun to stop.</summary>
+    internal void StopAcquiringOn(CancellationToken stopping)
+    {
+        _processStopping = stopping;
+        stopping.Register(() => _actor.Tell(new LockEvent.Stopping(CreateStoppingFailure), ActorRefs.NoSender));
+    }
 
-        _startLock.Dispose();
-        _stopping.Dispose();
+    /// <summary>Sends the actor an event, and waits until it has dealt with it, or has terminated.</summary>
+    internal async Task AskAsync(Func<TaskCompletionSource, LockEvent> createEvent)
+    {
+        var done = new TaskCompletionSource(_environment.Continuations);
+        using var terminated = _terminated.Token.Register(() => done.TrySetResult());
+        _actor.Tell(createEvent(done), ActorRefs.NoSender);
+        await done.Task.ConfigureAwait(false);
     }
 
     /// <summary>Records that a cluster member downs others. Returns false if it has been downed itself.</summary>
@@ -255,8 +211,12 @@ public sealed class CoordinationClient : IAsyncDisposable
         static ulong HashOf(string id) => Capabilities.Hash(Encoding.UTF8.GetBytes(id));
     }
 
-    /// <summary>Tracks a background release, so that this process's next acquisition of the resource waits for it.</summary>
-    internal void TrackRelease(string name, Task release) => _releases.Add(name, release);
+    /// <summary>Returns whether anybody holds a resource whose name begins with a prefix.</summary>
+    internal async Task<bool> IsAnyHeldAsync(string prefix, CancellationToken cancellationToken)
+    {
+        var (page, _) = await _group.ReadAsync(new ListResources(prefix, Limit: 0), cancellationToken).ConfigureAwait(false);
+        return JsonSerializer.Deserialize(page.Span, CoordinationJson.Default.ResourcePage)!.HasMore;
+    }
 
     internal async Task SendAsync(Proclaim command, CancellationToken cancellationToken)
     {
@@ -264,26 +224,6 @@ public sealed class CoordinationClient : IAsyncDisposable
         if (result is not Done)
         {
             throw CoordinationException.From(result);
-        }
-    }
-
-    /// <summary>
-    /// Releases a claim. Retries until the group responds or the owner's incarnation expires, which also ends the claim.
-    /// </summary>
-    internal async Task ReleaseAsync(OwnerIncarnation incarnation, string name, LockClaim claim)
-    {
-        while (!incarnation.IsExpired)
-        {
-            try
-            {
-                var release = new Release(name, claim.Owner, claim.Ticket);
-                await ApplyAsync(release, CancellationToken.None).ConfigureAwait(false);
-                return;
-            }
-            catch (RaftRequestException)
-            {
-                await Task.Delay(_settings.PollInterval, _time).ConfigureAwait(false);
-            }
         }
     }
 
@@ -297,7 +237,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         catch (RaftRequestException)
         {
             // The next read finds the change.
-            await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(_settings.PollInterval, Time, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -320,42 +260,31 @@ public sealed class CoordinationClient : IAsyncDisposable
     private Task<CoordinationResult> ApplyAsync(CoordinationCommand command, CancellationToken cancellationToken) =>
         _group.ApplyAsync(command, _settings.RequestTimeout, cancellationToken);
 
-    private LockClaim NextClaim(OwnerIncarnation incarnation) => new(incarnation.Name, Interlocked.Increment(ref _lastTicket));
+    // A background service ends quietly on a cancellation, and an endpoint responds to the cause.
+    private OperationCanceledException CreateStoppingFailure() => new(
+        "No lock was acquired, because this process is stopping.",
+        new RaftRequestException(new ClientStopped(RaftOutcome.NotDone)), _processStopping);
 
-    private async Task<OwnerIncarnation> GetIncarnationAsync(CancellationToken cancellationToken)
+    private async Task<HeldResource?> ClaimAsync(string name, TimeSpan wait, int permits, CancellationToken cancellationToken)
     {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isStopped) == 1, this);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
-        try
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isStopped), this);
+        if (_processStopping.IsCancellationRequested)
         {
-            await _startLock.WaitAsync(ended.Token).ConfigureAwait(false);
-            try
-            {
-                return _incarnation is { IsExpired: false } current
-                    ? current
-                    : await StartIncarnationAsync(ended.Token).ConfigureAwait(false);
-            }
-            finally
-            {
-                _startLock.Release();
-            }
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new ObjectDisposedException(nameof(CoordinationClient));
-        }
-    }
-
-    private async Task<OwnerIncarnation> StartIncarnationAsync(CancellationToken cancellationToken)
-    {
-        if (_incarnation is { } previous)
-        {
-            _incarnation = null;
-            await previous.DisposeAsync().ConfigureAwait(false);
+            throw CreateStoppingFailure();
         }
 
-        return _incarnation = await OwnerIncarnation
-            .StartAsync(_group, _settings, _time, _newName(), cancellationToken)
-            .ConfigureAwait(false);
+        var caller = new TaskCompletionSource<HeldResource?>(_environment.Continuations);
+        var claim = new Claim(name, permits, caller);
+        _actor.Tell(new LockEvent.Requested(claim, wait, Activity.Current), ActorRefs.NoSender);
+        using var terminated = _terminated.Token.Register(
+            () => caller.TrySetException(new RaftRequestException(new ClientStopped(RaftOutcome.NotDone))));
+        using var cancelled = cancellationToken.Register(() =>
+        {
+            if (caller.TrySetCanceled(cancellationToken))
+            {
+                _actor.Tell(new LockEvent.GivenUp(claim), ActorRefs.NoSender);
+            }
+        });
+        return await caller.Task.ConfigureAwait(false);
     }
 }

@@ -82,6 +82,12 @@ internal sealed record Acquire(
     /// <see cref="GroupLevel.EnteringAcquire"/>.
     /// </summary>
     public long? EnterFor { get; init; }
+
+    /// <summary>
+    /// True if nobody awaits the claim after this command. If it stays queued, it is passed over until its next one. It is
+    /// ignored below <see cref="GroupLevel.AbsentWaiters"/>.
+    /// </summary>
+    public bool? Departs { get; init; }
 }
 
 /// <summary>
@@ -95,7 +101,13 @@ internal sealed record Acquire(
 /// The token of the grant to release, if the ticket is 0. Token 0 releases a queued claim, or the grant of an owner that has
 /// received no token yet. For any other grant the result is <see cref="Refused"/>, because the command may be a delayed one.
 /// </param>
-internal sealed record Release(string Name, string Owner, long Ticket, long Token = 0) : CoordinationCommand;
+internal sealed record Release(string Name, string Owner, long Ticket, long Token = 0) : CoordinationCommand
+{
+    /// <summary>
+    /// True if a queued claim only <see cref="Acquire.Departs"/>. Send it only after <see cref="Waiting.PassesOver"/>.
+    /// </summary>
+    public bool? KeepsPlace { get; init; }
+}
 
 /// <summary>
 /// Attaches a value to a grant, such as the address of an elected leader. The result is <see cref="Done"/>.

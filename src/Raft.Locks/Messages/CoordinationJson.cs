@@ -48,10 +48,10 @@ internal sealed partial class CoordinationJson : JsonSerializerContext
     /// <param name="list">Lists the held resources.</param>
     /// <exception cref="ArgumentException">The bytes are not a known query.</exception>
     public static byte[] ExecuteQuery(
-        ReadOnlySpan<byte> query, Func<string, ResourceInfo> inspect, Func<ListResources, ResourcePage> list) =>
+        ReadOnlySpan<byte> query, Func<Inspect, ResourceInfo> inspect, Func<ListResources, ResourcePage> list) =>
         JsonSerializer.Deserialize(query, Default.CoordinationQuery) switch
         {
-            Inspect request => JsonSerializer.SerializeToUtf8Bytes(inspect(request.Name), Default.ResourceInfo),
+            Inspect request => JsonSerializer.SerializeToUtf8Bytes(inspect(request), Default.ResourceInfo),
             ListResources request => JsonSerializer.SerializeToUtf8Bytes(list(request), Default.ResourcePage),
             _ => throw new ArgumentException("The bytes are not a query that this version supports", nameof(query)),
         };

@@ -10,11 +10,17 @@ internal abstract record CoordinationQuery;
 
 /// <summary>Reads the holders and waiters of a resource. The result is a <see cref="ResourceInfo"/>.</summary>
 /// <param name="Name">The resource's name.</param>
-internal sealed record Inspect(string Name) : CoordinationQuery;
+internal sealed record Inspect(string Name) : CoordinationQuery
+{
+    /// <summary>An owner that needs only its own permits, however long the queue is. An earlier release returns all.</summary>
+    public string? HeldBy { get; init; }
+}
 
 /// <summary>The holders and waiters of a lock, semaphore or election.</summary>
 /// <param name="Holders">The holders, ordered by fencing token; empty if the resource is free.</param>
-/// <param name="Waiting">The queued claims, in the order in which they will be granted.</param>
+/// <param name="Waiting">
+/// The queued claims, in the order in which they will be granted. An HTTP caller is passed over between its requests.
+/// </param>
 public sealed record ResourceInfo(IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiting)
 {
     /// <summary>The revision at which it was read.</summary>

@@ -37,7 +37,11 @@ internal sealed record Granted(long Token) : CoordinationResult;
 /// <summary>The claim is in the wait queue.</summary>
 /// <param name="Ahead">The number of claims ahead of it.</param>
 /// <param name="NextExpiry">The milliseconds of log time until the first holder expires, unless it is renewed.</param>
-internal sealed record Waiting(int Ahead, long NextExpiry) : CoordinationResult;
+internal sealed record Waiting(int Ahead, long NextExpiry) : CoordinationResult
+{
+    /// <summary>True for a claim without a ticket, if the group passes over a waiter that has departed.</summary>
+    public bool? PassesOver { get; init; }
+}
 
 /// <summary>Other claims hold all permits, and this claim did not ask to wait.</summary>
 /// <param name="Owner">One of the holders.</param>

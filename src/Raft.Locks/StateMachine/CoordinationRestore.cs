@@ -24,7 +24,11 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
                     IsRevoked = owner.IsRevoked,
                 }))),
             _state.Resources.AddRange(saved.Resources.Select(static resource => KeyValuePair.Create(
-                resource.Name, new Resource(resource.Permits, [.. resource.Holders], [.. resource.Waiters])))),
+                resource.Name,
+                new Resource(resource.Permits, [.. resource.Holders], [.. resource.Waiters])
+                {
+                    Absent = [.. resource.Absent ?? []],
+                }))),
             _state.Counters.AddRange(saved.Counters.Select(static counter => KeyValuePair.Create(counter.Name, counter.Value))));
     }
 

@@ -13,7 +13,10 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
     /// The snapshot format and its version. Raise the version with any change to <see cref="SavedBlock"/> or
     /// <see cref="NamesPerBlock"/>.
     /// </summary>
-    public string Format => $"coordination/{StoredFormats.Locks.Written}";
+    public string Format => $"coordination/{StoredFormats.Locks.WrittenAt(NeededLevel)}";
+
+    private int NeededLevel =>
+        state.Resources.Values.All(static resource => resource.Absent.IsEmpty) ? GroupLevel.First : GroupLevel.AbsentWaiters;
 
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
@@ -41,7 +44,10 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
             yield return SnapshotJson.Write(new SavedBlock
             {
                 Resources = [.. resources.Select(static resource => new SavedResource(
-                    resource.Key, resource.Value.Permits, resource.Value.Holders, resource.Value.Waiters))],
+                    resource.Key, resource.Value.Permits, resource.Value.Holders, resource.Value.Waiters)
+                {
+                    Absent = resource.Value is { Absent.IsEmpty: false } some ? [.. some.Waiters.Intersect(some.Absent)] : null,
+                })],
             });
         }
 

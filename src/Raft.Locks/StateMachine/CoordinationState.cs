@@ -39,10 +39,10 @@ internal sealed record CoordinationState(
             owners[name] = owner.Renew(Now) with { IsRevoked = true, Resources = owner.Resources.Except(awaited) };
         }
 
-        var resources = Resources.ToBuilder();
-        foreach (var (name, resource) in Resources)
+        var resources = Resources.Clear().ToBuilder();
+        foreach (var (name, resource) in Resources.Where(static pair => !pair.Value.Holders.IsEmpty))
         {
-            resources[name] = resource with { Waiters = [] };
+            resources[name] = resource with { Waiters = [], Absent = [] };
         }
 
         return this with { Owners = owners.ToImmutable(), Resources = resources.ToImmutable() };

@@ -26,6 +26,10 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
     private OwnerTable _owners = new();
     private ImmutableSortedDictionary<string, Resource> _resources = CoordinationState.Empty.Resources;
     private ImmutableSortedDictionary<string, long> _counters = CoordinationState.Empty.Counters;
+
+    // The names of the resources, because a list cannot seek in their dictionary.
+    private SortedSet<string> _names = new(StringComparer.Ordinal);
+    private bool _passesOver;
     private long _now;
     private long _logTime;
     private long _lastToken;
@@ -65,6 +69,7 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
     {
         _now += Math.Max(0, command.LogTime - _logTime);
         _logTime = command.LogTime;
+        _passesOver = command.Level >= GroupLevel.AbsentWaiters;
         while (_owners.NextExpired(_now) is { } expired)
         {
             EndOwner(expired, command.Revision);
@@ -91,10 +96,13 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
         var bytes = query as ReadOnlyMemory<byte>? ?? throw new ArgumentException("The query must be bytes", nameof(query));
         return CoordinationJson.ExecuteQuery(
             bytes.Span,
-            name => _resources.GetValueOrDefault(name) is { } held
-                ? new ResourceInfo(held.Holders, held.Waiters)
-                : new ResourceInfo([], []),
-            list => ResourceListing.Read(_resources, list));
+            inspect => (_resources.GetValueOrDefault(inspect.Name), inspect.HeldBy) switch
+            {
+                (null, _) => new ResourceInfo([], []),
+                ({ } held, null) => new ResourceInfo(held.Holders, held.Waiters),
+                ({ } held, var owner) => new ResourceInfo(held.Holders.RemoveAll(holder => holder.Claim.Owner != owner), []),
+            },
+            list => ResourceListing.Read(_resources, _names, list));
     }
 
     /// <summary>
@@ -142,6 +150,7 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
             _logTime = value.LogTime;
             _lastToken = value.LastToken;
             _resources = value.Resources;
+            _names = new(_resources.Keys, StringComparer.Ordinal);
             _counters = value.Counters;
             _owners = new OwnerTable(value.Owners);
             _usedBytes = CoordinationQuota.SizeOf(value);
@@ -271,6 +280,8 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
             resource = Resource.Free(acquire.Permits);
         }
 
+        // Waiters that are all absent hold nothing, so they do not fix the number of permits.
+        resource = resource.Holders.IsEmpty ? resource with { Permits = acquire.Permits } : resource;
         if (resource.Permits != acquire.Permits)
         {
             return new Refused(
@@ -309,7 +320,7 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
             UnlinkResource(predecessor.Owner, acquire.Name, resource);
         }
 
-        if (position < 0 && resource.HasFreePermit)
+        if (resource.HasFreePermit)
         {
             var token = NextToken(revision);
             Set(acquire.Name, resource.Grant(claim, token));
@@ -335,7 +346,14 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
             _owners.Set(acquire.Owner, owner with { Resources = owner.Resources.Add(acquire.Name) });
         }
 
-        return new Waiting(position, resource.Holders.Min(holder => _owners.Find(holder.Claim.Owner)!.ExpiresAt) - _now);
+        var waiting = new Waiting(position, resource.Holders.Min(holder => _owners.Find(holder.Claim.Owner)!.ExpiresAt) - _now);
+        if (!_passesOver || acquire.Ticket != 0)
+        {
+            return waiting;
+        }
+
+        Set(acquire.Name, _resources[acquire.Name].WithPresence(claim, isPresent: acquire.Departs != true));
+        return waiting with { PassesOver = true };
     }
 
     private CoordinationResult ReleaseClaim(Release release, long revision)
@@ -354,7 +372,11 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
         }
 
         _owners.Set(release.Owner, release.Ticket == 0 ? owner.Retain(_now) : owner);
-        if (resource is not null)
+        if (resource is not null && release.KeepsPlace == true && _passesOver && resource.Waiters.Contains(ended))
+        {
+            Set(release.Name, resource.WithPresence(ended, isPresent: false));
+        }
+        else if (resource is not null)
         {
             var remaining = resource.Without(claim => claim == ended, () => NextToken(revision));
             Set(release.Name, remaining);
@@ -481,6 +503,7 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
         RecordChanges(name, _resources.GetValueOrDefault(name), resource);
         _usedBytes += GrowthOf(name, resource);
         _resources = resource.IsFree ? _resources.Remove(name) : _resources.SetItem(name, resource);
+        _ = resource.IsFree ? _names.Remove(name) : _names.Add(name);
     }
 
     private void RecordChanges(string name, Resource? before, Resource after)
@@ -494,7 +517,7 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
         if (before is { Waiters.IsEmpty: false })
         {
             // Tokens only rise, so the new holders are those after the last old one.
-            var granted = after.Holders.Where(holder => holder.Token > before.Holders[^1].Token);
+            var granted = after.Holders.Where(holder => holder.Token > (before.Holders.LastOrDefault()?.Token ?? 0));
             _changes.AddRange(granted.Select(holder => LockChanges.Granted(name, holder)));
         }
     }

@@ -8,13 +8,17 @@ internal static class ResourceListing
     private const int MaxClaimsPerList = 20;
     private const int MaxClaimsPerPage = 100;
 
-    public static ResourcePage Read(ImmutableSortedDictionary<string, Resource> resources, ListResources query)
+    public static ResourcePage Read(
+        ImmutableSortedDictionary<string, Resource> resources, SortedSet<string> names, ListResources query)
     {
         var listed = new List<ListedResource>();
         var claims = 0;
-        foreach (var (name, resource) in resources)
+        var start = string.CompareOrdinal(query.After, query.Prefix) > 0 ? query.After! : query.Prefix;
+        var candidates = string.CompareOrdinal(start, names.Max) > 0 ? [] : names.GetViewBetween(start, names.Max);
+        foreach (var name in candidates.TakeWhile(name => name.StartsWith(query.Prefix, StringComparison.Ordinal)))
         {
-            if (!name.StartsWith(query.Prefix, StringComparison.Ordinal) || string.CompareOrdinal(name, query.After) <= 0)
+            var resource = resources[name];
+            if (name == query.After || resource.Holders.IsEmpty)
             {
                 continue;
             }

@@ -29,7 +29,11 @@ internal sealed record SavedOwner(
     bool IsRevoked = false);
 
 /// <summary>A held resource in a snapshot.</summary>
-internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiters);
+internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<LockClaim> Waiters)
+{
+    /// <summary>The absent waiters, from version 3 on; null if there are none.</summary>
+    public IReadOnlyList<LockClaim>? Absent { get; init; }
+}
 
 /// <summary>A nonzero counter in a snapshot.</summary>
 internal sealed record SavedCounter(string Name, long Value);

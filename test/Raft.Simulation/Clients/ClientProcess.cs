@@ -1,3 +1,4 @@
+using Raft.Locks.Client;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Clients;
@@ -56,6 +57,23 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
     /// <summary>Runs an action in the process after a delay measured by the process's clock.</summary>
     public void After(TimeSpan time, Action action) =>
         world.Schedule((time / clockRate) + TimeSpan.FromTicks(1), null, () => Run(action));
+
+    /// <summary>Returns the environment of a lock client whose actor, timers and callers run in this process.</summary>
+    public LockEnvironment HostLocks(string actorName, Func<string> newName) =>
+        new(this, newName, props => world.System.ActorOf(props, actorName))
+        {
+            StartThread = static run => run(),
+            Continuations = TaskCreationOptions.None,
+        };
+
+    /// <summary>Like <c>Task.Delay</c>, but a cancellation ends it without an exception, and on this thread.</summary>
+    public async Task PauseAsync(TimeSpan delay, CancellationToken cancellationToken)
+    {
+        var end = new TaskCompletionSource();
+        using var timer = CreateTimer(_ => end.TrySetResult(), null, delay, Timeout.InfiniteTimeSpan);
+        using var cancelled = cancellationToken.Register(() => end.TrySetResult());
+        await end.Task.ConfigureAwait(false);
+    }
 
     private sealed class Timer(ClientProcess process, Action fire) : ITimer
     {

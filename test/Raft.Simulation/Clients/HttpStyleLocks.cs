@@ -32,41 +32,35 @@ internal sealed class HttpStyleLocks(
         var owner = $"{(isNamed ? name : $"{incarnation}-{++_requests}")}@{resource}";
         var acquire = new Acquire(
             resource, owner, 0, timeout is not null, LockTable.PermitsOf(resource), TimeToLive: _timeToLive);
-        var claim = new EnteringClaim(acquire, _timeToLive, command => SendAsync(command, cancellationToken));
+        var startedAt = process.GetTimestamp();
+        var sent = startedAt;
+        var claim = new RequestClaim(group, acquire, _timeToLive, command =>
+        {
+            sent = process.GetTimestamp();
+            return SendAsync(command, CancellationToken.None);
+        });
         AcquiredLock? acquired = null;
         try
         {
-            acquired = await AcquireAsync(acquire, claim, timeout ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
-            return acquired;
+            // A long wait takes several requests, between which the claim is absent.
+            while (true)
+            {
+                var left = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue
+                    : (timeout ?? TimeSpan.Zero) - process.GetElapsedTime(startedAt);
+                var isLast = left <= settings.TimeToLive / 2;
+                var response = await claim.AcquireAsync(isLast ? left : settings.TimeToLive / 2, process, cancellationToken)
+                    .ConfigureAwait(false);
+                if (response is not Waiting || isLast)
+                {
+                    return acquired = response is Granted granted ? Hold(acquire, granted.Token, sent) : null;
+                }
+            }
         }
         finally
         {
-            if (acquired is null && !isNamed)
+            if (acquired is null && (isNamed ? claim.Departure : (CoordinationCommand)claim.Leave) is { } cleanup)
             {
-                _ = TrySendAsync(claim.Leave);
-            }
-        }
-    }
-
-    private async Task<AcquiredLock?> AcquireAsync(
-        Acquire acquire, EnteringClaim claim, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var startedAt = process.GetTimestamp();
-        var grants = new GrantWatcher(group, acquire.Owner, process, settings.PollInterval);
-        while (true)
-        {
-            var sent = process.GetTimestamp();
-            var left = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout - process.GetElapsedTime(startedAt);
-            var (response, _) = await grants.AcquireAsync(acquire, claim.SendAsync, left, cancellationToken)
-                .ConfigureAwait(false);
-            if (response is Granted granted)
-            {
-                return Hold(acquire, granted.Token, sent);
-            }
-
-            if (response is not Waiting || left <= TimeSpan.Zero)
-            {
-                return null;
+                _ = TrySendAsync(cleanup);
             }
         }
     }

@@ -11,6 +11,8 @@ namespace Raft.Simulation.Clients;
 /// </summary>
 internal sealed class LockClient : ISimulatedClient
 {
+    private static readonly TimeSpan LossNotice = TimeSpan.FromMilliseconds(200);
+
     private readonly SimulatedWorld _world;
     private readonly CheckedGroup _group;
     private readonly Swarm _swarm;
@@ -65,7 +67,8 @@ internal sealed class LockClient : ISimulatedClient
             Address = _address,
         };
         var owners = 0;
-        var client = new CoordinationClient(lockGroup, settings, process, () => $"{incarnation}-{++owners}");
+        var environment = process.HostLocks($"locks-{incarnation}", () => $"{incarnation}-{++owners}");
+        var client = new CoordinationClient(lockGroup, settings, environment);
         var httpLocks = new HttpStyleLocks(lockGroup, process, _random, settings, _name, incarnation);
         process.Run(() => _ = RunAsync(client, _usesHttpProtocol ? httpLocks.AcquireAsync : AcquireAsync, process, incarnation));
         return (process, lockGroup);
@@ -81,7 +84,39 @@ internal sealed class LockClient : ISimulatedClient
                     _history.Report($"{incarnation} still holds '{name}' a time to live after it sent its last renewal");
                 }
             };
-            return held is null ? null : new AcquiredLock(name, held.Token, () => held.IsHeld, held.DisposeAsync);
+            return held is null ? null : Watch(held, process, incarnation);
+        }
+    }
+
+    /// <summary>Checks that a lock is held when its caller gets it, and that its token reports a loss, and only that.</summary>
+    private AcquiredLock Watch(HeldResource held, ClientProcess process, string incarnation)
+    {
+        var isReleased = false;
+        Require(held.IsHeld, "got a lock that is already lost");
+        held.Lost.Register(() => Require(!isReleased && !held.IsHeld, "was told of a loss that has not happened"));
+        CheckLater();
+        return new AcquiredLock(held.Name, held.Token, () => held.IsHeld, () =>
+        {
+            isReleased = true;
+            return held.DisposeAsync();
+        });
+
+        void CheckLater(bool wasLost = false) => process.After(LossNotice, () =>
+        {
+            if (!isReleased && !held.Lost.IsCancellationRequested)
+            {
+                // The timers of a process that resumes fire in any order, so a loss must have been seen twice.
+                Require(!wasLost, "was not told of a loss");
+                CheckLater(!held.IsHeld);
+            }
+        });
+
+        void Require(bool condition, string fault)
+        {
+            if (!condition)
+            {
+                _history.Report($"{incarnation} {fault}: '{held.Name}' with token {held.Token}");
+            }
         }
     }
 
@@ -99,7 +134,8 @@ internal sealed class LockClient : ISimulatedClient
             while (!_isFinishing)
             {
                 await Task.Delay(_random.Around(_swarm.Load.ThinkTime), process).ConfigureAwait(false);
-                var timeout = _random.Pick<TimeSpan?>(null, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10));
+                var timeout = _random.Pick<TimeSpan?>(
+                    null, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10), Timeout.InfiniteTimeSpan);
                 await UseAsync(LockTable.Names[_random.Next(LockTable.Names.Count)], timeout).ConfigureAwait(false);
             }
 

@@ -31,8 +31,6 @@ internal sealed class LockGroup(
     /// <summary>Called when a time to live has passed since the process sent its last acknowledged renewal.</summary>
     public Action? RenewalsLapsed { get; set; }
 
-    public bool IsSingleThreaded => true;
-
     /// <summary>Whether the process is partitioned from the group in both directions.</summary>
     public bool IsPartitioned { get; set; }
 
@@ -71,12 +69,13 @@ internal sealed class LockGroup(
         Apply Next() => new(LockTable.ToBytes(history.NextId(), command));
     }
 
-    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
+    public async Task<(ReadOnlyMemory<byte> Result, long Revision)> ReadAsync(
+        CoordinationQuery query, CancellationToken cancellationToken)
     {
-        ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-        var read = (ReadResult)await AskAsync(() => new Read(query), TimeSpan.FromSeconds(5), cancellationToken)
+        ReadOnlyMemory<byte> bytes = CoordinationJson.Write(query);
+        var read = (ReadResult)await AskAsync(() => new Read(bytes), TimeSpan.FromSeconds(5), cancellationToken)
             .ConfigureAwait(false);
-        return CoordinationJson.ReadResource(((ReadOnlyMemory<byte>)read.Result!).Span);
+        return ((ReadOnlyMemory<byte>)read.Result!, read.Revision);
     }
 
     /// <summary>Fails as a server without the changes does. The product simulation's lock groups have them.</summary>

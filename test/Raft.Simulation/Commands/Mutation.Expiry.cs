@@ -52,11 +52,12 @@ internal sealed partial record Mutation
             "First + _unrecorded +", "First + (2 * _unrecorded) +"),
         ForPackage("locks: a grant is not published", "Locks/StateMachine/Coordinator.cs",
             "before is { Waiters.IsEmpty: false }", "before is { Waiters.IsDefault: true }") with { Needs = "locks" },
-        ForPackage("locks: a grant reaches every owner", "Locks/Client/GrantWatcher.cs",
-            "LockChanges.KeyOfGrants(owner);", "LockChanges.KeyOfGrants(owner)[..1];") with { Needs = "locks" },
+        ForPackage("locks: a grant reaches every owner", "Locks/Client/LockRules.cs",
+            "LockChanges.KeyOfGrants(poll.Owner);", "LockChanges.KeyOfGrants(poll.Owner)[..1];") with { Needs = "locks" },
         ForPackage("locks: the last waiter goes first", "Locks/StateMachine/Resource.cs",
-            "holders.Add(new Holder(waiters[position], nextToken()));",
-            "waiters = [.. waiters.Reverse()]; holders.Add(new(waiters[position], nextToken()));") with { Needs = "locks" },
+            "holders.Add(new Holder(present[position], nextToken()));",
+            "waiters = present = [.. present.Reverse()]; holders.Add(new(present[position], nextToken()));")
+            with { Needs = "locks" },
     ];
 
     private static Mutation ForExpiry(string name, string file, string original, string replacement) =>

@@ -6,8 +6,9 @@ namespace Raft.Simulation.Invariants;
 
 /// <summary>
 /// The invariants of locks. At any moment of real time, a lock has no more holders than permits. Fencing tokens only
-/// increase, waiters are served in FIFO order, and an owner that has left is granted nothing. An owner loses a lock or its
-/// queue position only by releasing it, by expiring, or to a later incarnation of its own process.
+/// increase, waiters are served in FIFO order, and an owner that has left is granted nothing. A waiter without a request is
+/// passed over. An owner loses a lock or its queue position only by releasing it, by expiring, or to a later incarnation of its
+/// own process.
 /// </summary>
 internal sealed class LockRules(Action<string> report)
 {
@@ -20,6 +21,9 @@ internal sealed class LockRules(Action<string> report)
 
     // The owners that have sent Leave, which gives up all their locks and queue positions.
     private readonly HashSet<string> _departedOwners = [];
+
+    // The claims without a ticket whose last command has said that no request awaits them. Their owners have one lock each.
+    private readonly HashSet<LockClaim> _absent = [];
     private long _checkedUpTo;
     private long _lastToken;
 
@@ -65,14 +69,14 @@ internal sealed class LockRules(Action<string> report)
 
         _checkedUpTo = command.Index;
         var description = $"entry {command.Index} ({request})";
+        TrackPresence(request, command.Level);
         for (var position = 0; position < before.Count; position++)
         {
             CheckOrder(description, LockTable.Names[position], request, before[position], after[position]);
-            if (after[position].Waiting.Count > 0
+            if (after[position].Waiting.FirstOrDefault(IsPresent) is { } present
                 && after[position].Holders.Count < LockTable.PermitsOf(LockTable.Names[position]))
             {
-                report(
-                    $"{description} left {after[position].Waiting[0]} waiting for '{LockTable.Names[position]}', which is free");
+                report($"{description} left {present} waiting for '{LockTable.Names[position]}', which is free");
             }
 
             if (request is Release { Ticket: 0, Token: 0, Owner: var owner } && IsAlive(owner, command.LogTime)
@@ -145,13 +149,30 @@ internal sealed class LockRules(Action<string> report)
         foreach (var granted in after.Holders.ExceptBy(
             before.Holders.Select(static holder => holder.Claim), static holder => holder.Claim))
         {
-            if (before.Waiting.TakeWhile(claim => claim != granted.Claim).FirstOrDefault(after.Waiting.Contains) is { } overtaken)
+            if (!IsPresent(granted.Claim) && (request as Acquire)?.Owner != granted.Claim.Owner)
+            {
+                report($"{description} granted '{name}' to {granted.Claim}, which no request awaits");
+            }
+
+            var ahead = before.Waiting.TakeWhile(claim => claim != granted.Claim).Where(IsPresent);
+            if (ahead.FirstOrDefault(after.Waiting.Contains) is { } overtaken)
             {
                 report(
                     $"{description} granted '{name}' to {granted.Claim}, but {overtaken} was queued first and is still waiting");
             }
         }
     }
+
+    private bool IsPresent(LockClaim claim) => !_absent.Contains(claim);
+
+    private void TrackPresence(CoordinationCommand request, int level) => _ = (request, level) switch
+    {
+        (_, < GroupLevel.AbsentWaiters) => false,
+        (Acquire { Ticket: 0, Departs: true } acquire, _) => _absent.Add(new(acquire.Owner, 0)),
+        (Acquire { Ticket: 0 } acquire, _) => _absent.Remove(new(acquire.Owner, 0)),
+        (Release { KeepsPlace: true } release, _) => _absent.Add(new(release.Owner, 0)),
+        _ => false,
+    };
 
     private bool MayEnd(LockClaim claim, string name, ResourceInfo before, CoordinationCommand request, long now) =>
         request switch

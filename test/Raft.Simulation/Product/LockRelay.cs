@@ -81,9 +81,7 @@ internal sealed class LockRelay(LockService service, CoordinationClient first, I
 
     private async Task<HeldResource?> AcquireAsync(CoordinationClient client, string name)
     {
-        // Without a cancelable token, the call would be a second awaiter of a pending release, which .NET resumes on the pool.
-        using var cancellation = new CancellationTokenSource();
-        var acquiring = client.AcquireAsync(name, MaxWait, permits: 1, cancellation.Token);
+        var acquiring = client.AcquireAsync(name, MaxWait);
         return await Cluster.TryAsync(acquiring) ? await acquiring : null;
     }
 }

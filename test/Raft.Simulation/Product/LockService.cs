@@ -1,6 +1,7 @@
 using Raft.Locks;
 using Raft.Locks.Client;
 using Raft.Locks.Messages;
+using Raft.Simulation.Clients;
 
 namespace Raft.Simulation.Product;
 
@@ -31,7 +32,7 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
         var first = (Granted)await SendAsync(acquire);
         var second = (Granted)await SendAsync(acquire);
         await SendAsync(new Release(Late, Late, 0, first.Token));
-        if ((await group.InspectAsync(Late, default)).Holders is not [var holder] || holder.Token != second.Token)
+        if ((await group.InspectAsync(new(Late), default)).Holders is not [var holder] || holder.Token != second.Token)
         {
             Cluster.Report($"a late release has ended a later hold; tokens {first.Token} and {second.Token}");
         }
@@ -59,11 +60,8 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
         var lockName = $"lock-{number}";
         var start = Cluster.Now;
         var wait = TimeSpan.FromSeconds(Random.Pick(0, 0.5));
-
-        // Without a cancelable token, the call would be a second awaiter of a pending release, which .NET resumes on the pool.
-        using var cancellation = new CancellationTokenSource();
         if (_held.Exists(one => one.Caller == caller && one.Resource.Name == lockName)
-            || await _clients[caller].AcquireAsync(lockName, wait, permits: 1, cancellation.Token) is not { } resource)
+            || await _clients[caller].AcquireAsync(lockName, wait) is not { } resource)
         {
             return false;
         }
@@ -80,8 +78,8 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
     protected override long[] Decode(object result) => throw new NotSupportedException("locks have no keys");
 
     private CoordinationClient StartOwner() => new(
-        new CoordinationGroup(Connect(ClientSettings)), new() { TimeToLive = TimeToLive }, Cluster.Time,
-        () => $"owner-{Cluster.NextNumber()}");
+        new CoordinationGroup(Connect(ClientSettings)), new() { TimeToLive = TimeToLive },
+        ((ClientProcess)Cluster.Time).HostLocks($"locks-{Cluster.NextNumber()}", () => $"owner-{Cluster.NextNumber()}"));
 
     private async Task AbandonRepeatedlyAsync(CoordinationGroup group)
     {
@@ -116,7 +114,7 @@ internal sealed class LockService(SimulatedCluster cluster, string name) : Servi
         {
             await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
             var readAt = Cluster.Now;
-            var read = group.InspectAsync(lockName, default);
+            var read = group.InspectAsync(new(lockName), default);
             if (!await Cluster.TryAsync(read))
             {
                 continue;
