@@ -64,6 +64,9 @@ public sealed class ChangedReleaseTests : IAsyncLifetime, IDisposable
             Assert.Equal(RaftOutcome.NotDone, refused.Outcome);
         }
 
+        await using var limiter = new ReplicatedRateLimiter(
+            stock, "ann", new() { PermitLimit = 1, Window = TimeSpan.FromHours(1), RefusesDuringOutage = true });
+        Assert.False((await limiter.AcquireAsync()).IsAcquired);
         await Runtime.GetDictionary<string, long>("other").SetAsync("tea", 1);
         await RefuseAsync("has keys in group 'collections'", "kv get tea --dictionary stock");
         await RefuseAsync("has keys in group 'collections'", "kv put tea 1 --dictionary stock");

@@ -50,6 +50,7 @@ internal sealed class GroupPermitCounter(
         CommandScope.Leave();
         try
         {
+            await counters.RequireGroupAsync(cancellationToken).ConfigureAwait(false);
             var result = await _store.IncrementAsync(_increment with { Delta = permits }, options.Timeout, cancellationToken)
                 .ConfigureAwait(false);
             _client.Breaker.OnResponse();
