@@ -61,7 +61,7 @@ try
         ["hosted-node", .. var settings] => await HostedNode.RunAsync(settings),
         ["coordination-node", .. var settings] => await CoordinationNode.RunRaftAsync(settings),
         ["redis-node", var address] => await CoordinationNode.RunRedisAsync(address),
-        ["dictionary-node", .. var settings] => await DictionaryCopies.RunNodeAsync(settings),
+        ["dictionary-node", .. var settings] => await DictionaryCalls.RunNodeAsync(settings),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
@@ -92,7 +92,7 @@ static int Usage()
                     [--times N] [--only PART-OF-NAME]
           lifecycle  pauses when a leader is killed, stopped or frozen, starts, memory, and moving a state, against another build
                      [--only kill,stop,freeze,client,records,entities,memory,growth,bulk,entity-backup,restore-log,restore-state,
-                     restart-all,http-lock,get-all]
+                     restart-all,http-lock,get-all,keys,lock]
                      [--against DIRECTORY] [--turns N] [--size BYTES of a state that is moved] [--segments N to restore]
           availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]

@@ -57,7 +57,7 @@ internal static class CoordinationCommand
     }
 
     /// <summary>Runs one caller in each process after the other, because the one beside the leader is faster.</summary>
-    private static async Task<double> RunAloneAsync(ProcessGroup group, long seconds)
+    public static async Task<double> RunAloneAsync(ProcessGroup group, long seconds)
     {
         var rates = new List<double>();
         foreach (var node in group.Running)
@@ -68,7 +68,7 @@ internal static class CoordinationCommand
         return rates.Average();
     }
 
-    private static async Task<double> RunTogetherAsync(ProcessGroup group, string workload, long seconds)
+    public static async Task<double> RunTogetherAsync(ProcessGroup group, string workload, long seconds)
     {
         var rates = await Task.WhenAll(group.Running.Select(
             (node, index) => RunAsync(node, workload, (Callers + index) / group.Count, 1000 * seconds)));

@@ -8,10 +8,12 @@ namespace Raft.Benchmarks.Coordination;
 internal sealed class CoordinationProcesses : ProcessGroup
 {
     private readonly Process? _redis;
+    private readonly string _executable;
 
-    public CoordinationProcesses(string directory, bool usesRedis)
+    public CoordinationProcesses(string directory, bool usesRedis, string? executable = null)
         : base(directory, servers: 3)
     {
+        _executable = executable ?? BenchmarkExecutable;
         string[] arguments =
         [
             "--bind", "127.0.0.1", "--port", $"{Ports[0]}", "--dir", Root, "--logfile", "redis.log", "--save", string.Empty,
@@ -29,10 +31,10 @@ internal sealed class CoordinationProcesses : ProcessGroup
     }
 
     protected override string[] CommandOf(int index) => _redis is not null
-        ? [BenchmarkExecutable, "redis-node", $"127.0.0.1:{Ports[0]}"]
+        ? [_executable, "redis-node", $"127.0.0.1:{Ports[0]}"]
         :
         [
-            BenchmarkExecutable,
+            _executable,
             "coordination-node",
             $"Raft:ServerId=n{index + 1}",
             $"Raft:Servers={string.Join(',', Ports.Select(static (port, i) => $"n{i + 1}@127.0.0.1:{port}"))}",

@@ -9,13 +9,15 @@ using Raft.Messages;
 
 namespace Raft.Benchmarks.Lifecycle;
 
-/// <summary>The time per <c>GetAllAsync</c> of 1,000 keys of 100 bytes, with 1 and 64 callers in the leader's process.</summary>
-internal sealed class DictionaryCopies(string directory, string executable) : ProcessGroup(directory, servers: 3), IExperiment
+/// <summary>The time per call to a dictionary of 1,000 keys of 100 bytes, with callers in the leader's process.</summary>
+internal sealed class DictionaryCalls(string directory, string executable, params (string Call, int Callers)[] workloads)
+    : ProcessGroup(directory, servers: 3), IExperiment
 {
     private const int Keys = 1000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(1);
+    private static readonly string Value = new('x', 100);
 
     public static async Task<int> RunNodeAsync(string[] settings)
     {
@@ -26,13 +28,13 @@ internal sealed class DictionaryCopies(string directory, string executable) : Pr
         using var host = builder.Build();
         await host.StartAsync();
         var prices = host.Services.GetRequiredService<IReplicatedDictionary<string, string>>();
-        await Task.WhenAll(Enumerable.Range(0, Keys).Select(key => prices.SetAsync($"item-{key}", new string('x', 100))));
+        await Task.WhenAll(Enumerable.Range(0, Keys).Select(key => prices.SetAsync($"item-{key}", Value)));
         var client = host.Services.GetRequiredKeyedService<RaftClient>("collections");
         while (await Console.In.ReadLineAsync() is { } line && line != "quit")
         {
-            Console.WriteLine(line == "leader"
-                ? (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value
-                : await MeasureAsync(prices, int.Parse(line, CultureInfo.InvariantCulture)));
+            Console.WriteLine(line.Split(' ') is [var call, var callers]
+                ? await MeasureAsync(FindCall(prices, call), int.Parse(callers, CultureInfo.InvariantCulture))
+                : (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value);
         }
 
         await host.StopAsync();
@@ -47,11 +49,17 @@ internal sealed class DictionaryCopies(string directory, string executable) : Pr
             await Task.WhenAll(Running.Select(static node => node.AskAsync("leader")));
             for (var warmUp = 0; warmUp < 4; warmUp++)
             {
-                await AskLeaderAsync("64");
+                await RunAsync();
             }
         }
 
-        return [("1 caller, µs per call", await AskLeaderAsync("1")), ("64 callers, µs per call", await AskLeaderAsync("64"))];
+        var figures = new List<(string, double)>();
+        foreach (var (call, callers) in workloads)
+        {
+            figures.Add(($"{call} by {callers}, ns per call", await AskLeaderAsync($"{call} {callers}")));
+        }
+
+        return [.. figures];
     }
 
     protected override string[] CommandOf(int index) =>
@@ -65,7 +73,15 @@ internal sealed class DictionaryCopies(string directory, string executable) : Pr
         "Raft:Hocon=akka.stdout-loglevel = OFF",
     ];
 
-    private static async Task<string> MeasureAsync(IReplicatedDictionary<string, string> prices, int callers)
+    private static Func<string, Task> FindCall(IReplicatedDictionary<string, string> prices, string call) => call switch
+    {
+        "get" => async key => ArgumentNullException.ThrowIfNull(await prices.GetAsync(key)),
+        "set" => key => prices.SetAsync(key, Value),
+        "set-expiring" => key => prices.SetAsync(key, Value, TimeSpan.FromHours(1)),
+        _ => async _ => ArgumentOutOfRangeException.ThrowIfNotEqual((await prices.GetAllAsync()).Value.Count, Keys),
+    };
+
+    private static async Task<string> MeasureAsync(Func<string, Task> call, int callers)
     {
         var clock = Stopwatch.StartNew();
         var calls = 0;
@@ -73,16 +89,15 @@ internal sealed class DictionaryCopies(string directory, string executable) : Pr
         {
             while (clock.Elapsed < Turn)
             {
-                ArgumentOutOfRangeException.ThrowIfNotEqual((await prices.GetAllAsync()).Value.Count, Keys);
-                Interlocked.Increment(ref calls);
+                await call($"item-{Interlocked.Increment(ref calls) % Keys}");
             }
         })));
-        return (clock.Elapsed / calls).TotalMicroseconds.ToString("R", CultureInfo.InvariantCulture);
+        return (clock.Elapsed.TotalNanoseconds / calls).ToString("R", CultureInfo.InvariantCulture);
     }
 
-    private async Task<double> AskLeaderAsync(string callers)
+    private async Task<double> AskLeaderAsync(string workload)
     {
         var leader = this[(await this[0].AskAsync("leader"))[1] - '1'];
-        return double.Parse(await leader.AskAsync(callers), CultureInfo.InvariantCulture);
+        return double.Parse(await leader.AskAsync(workload), CultureInfo.InvariantCulture);
     }
 }
