@@ -64,6 +64,26 @@ public sealed class RealTimeExpiryTests
         Assert.Equal((null, 5 * Minute), (TimeLeftOf(1), TimeLeftOf(2)));
     }
 
+    [Theory]
+    [InlineData(10, 0, 20L)]
+    [InlineData(40, 0, null)]
+    [InlineData(70, -Hour, 20L)]
+    [InlineData(100, -Hour, null)]
+    public void Later_outage_counts_for_a_key_written_while_the_clocks_disagreed(long minutes, long error, long? minutesLeft)
+    {
+        ReadClocks();
+        Apply(Put(1, 9 * Hour));
+        _realTime += Minute;
+        ReadClocks(error: -Hour);
+        Apply(Put(2, 30 * Minute));
+
+        _realTime += minutes * Minute;
+        ReadClocks(error);
+        Reload();
+
+        Assert.Equal(minutesLeft * Minute, TimeLeftOf(2));
+    }
+
     [Fact]
     public void Clocks_that_go_back_and_forward_again_end_no_key()
     {

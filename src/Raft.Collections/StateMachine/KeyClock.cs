@@ -9,7 +9,7 @@ internal enum ExpiryKind : byte
     /// <summary>Outages count.</summary>
     RealTime = 1,
 
-    /// <summary>Written while the voters' clocks disagreed. Outages count once they agree.</summary>
+    /// <summary>Written while the clocks disagreed. Until they agree, an outage counts as far as one record proves it.</summary>
     Undated = 2,
 }
 
@@ -59,6 +59,10 @@ internal readonly record struct KeyClock(long Now, long LogTime)
 
     /// <summary>Counts the time from the state's last command to its backup, but not the jump to the epoch's log time.</summary>
     public KeyClock ContinueIn(Epoch epoch) => AdvanceTo(epoch.BackupLogTime ?? epoch.LogTime) with { LogTime = epoch.LogTime };
+
+    /// <summary>Returns the part of an outage that certainly began after all writes.</summary>
+    public long OutageSinceLastRecord(TimeBounds realTime) =>
+        Math.Max(0, (realTime.Earliest - Elapsed - Origin?.Current.Latest) ?? 0);
 
     /// <summary>Adds the outage that a record of the voters' clocks proves.</summary>
     public KeyClock Compare(TimeBounds realTime)

@@ -56,10 +56,14 @@ internal sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, ID
 
     long IClockObserver.OnClocksRead(long logTime, TimeBounds realTime)
     {
-        _clock = _clock.AdvanceTo(logTime).Compare(realTime);
+        _clock = _clock.AdvanceTo(logTime);
+        var outage = _clock.OutageSinceLastRecord(realTime);
+        _clock = _clock.Compare(realTime);
         foreach (var undated in _keys.Expiry.FindUndated())
         {
-            if (Date(_clock.TimeLeftOf(undated)) is not { Kind: ExpiryKind.RealTime } expiry)
+            var left = _clock.TimeLeftOf(undated);
+            var expiry = Date(Math.Max(left - outage, Math.Min(left, -1)));
+            if (outage == 0 && expiry.Kind == ExpiryKind.Undated)
             {
                 break;
             }
