@@ -57,6 +57,32 @@ public sealed class ElectedServiceTests : CoordinationTest
         Assert.NotNull(await other.AcquireAsync("job"));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Blocking_callback_delays_neither_the_stop_nor_the_successor(bool isTheServices)
+    {
+        using var stopping = new CancellationTokenSource();
+        using var holder = await StartAsync(Connect(), "a", stopping.Token);
+        var run = await NextRunAsync();
+        using var standby = await StartAsync(Connect(), "b");
+        var unblocked = new TaskCompletionSource();
+        (isTheServices ? run.Stopping : stopping.Token).Register(() =>
+        {
+            run.End.TrySetResult();
+            unblocked.Task.Wait(2 * RunTimeout);
+        });
+
+        var cancelling = stopping.CancelAsync();
+        await holder.ExecuteTask!.WaitAsync(RunTimeout);
+
+        Assert.True(run.Stopping.IsCancellationRequested);
+        Assert.True((await NextRunAsync()).Token > run.Token);
+        unblocked.SetResult();
+        await cancelling;
+        await standby.StopAsync(default);
+    }
+
     [Fact]
     public async Task Failed_service_moves_and_degrades_its_health_but_a_finished_one_stays()
     {

@@ -36,26 +36,13 @@ internal sealed partial class ElectedServiceRunner(
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // The host stops its services only after the web server has drained, and another process can take over long before.
-        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, hostStopping);
-        while (!stopping.IsCancellationRequested && !hostStopping.IsCancellationRequested)
-        {
-            try
-            {
-                await RunOnceAsync(stopping.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested || hostStopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception cause)
-            {
-                var count = (RecentFailure?.Count ?? 0) + 1;
-                _failure = new Failure(cause.GetType().Name, locks.Time.GetTimestamp(), count);
-                var backoff = Backoff.Exponential(MinBackoff, MaxBackoff, count, Random.Shared);
-                LogFailed(logger, name, backoff, cause);
-                await locks.Time.DelayAsync(backoff, stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }
+        // The token's handle is set before its callbacks run, one of which may be the application's wait for its requests.
+        var signalled = new CancellationTokenSource();
+        var wait = ThreadPool.RegisterWaitForSingleObject(
+            hostStopping.WaitHandle, (_, _) => signalled.Cancel(), null, Timeout.Infinite, executeOnlyOnce: true);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, hostStopping, signalled.Token);
+        await StandAsync(stopping.Token).ConfigureAwait(false);
+        wait.Unregister(null);
     }
 
     [LoggerMessage(LogLevel.Information, "Service '{Name}' started in this process, with fencing token {Token}")]
@@ -68,18 +55,52 @@ internal sealed partial class ElectedServiceRunner(
     [LoggerMessage(LogLevel.Error, "Service '{Name}' failed; this process stands for election again in {Backoff}")]
     private static partial void LogFailed(ILogger logger, string name, TimeSpan backoff, Exception cause);
 
+    [LoggerMessage(LogLevel.Error, "A callback on the stopping token of service '{Name}' failed")]
+    private static partial void LogCallbackFailed(ILogger logger, string name, Exception cause);
+
+    private async Task StandAsync(CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested && !hostStopping.IsCancellationRequested)
+        {
+            try
+            {
+                await RunOnceAsync(stopping).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested || hostStopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception cause)
+            {
+                var count = (RecentFailure?.Count ?? 0) + 1;
+                _failure = new Failure(cause.GetType().Name, locks.Time.GetTimestamp(), count);
+                var backoff = Backoff.Exponential(MinBackoff, MaxBackoff, count, Random.Shared);
+                LogFailed(logger, name, backoff, cause);
+                await locks.Time.DelayAsync(backoff, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
     private async Task RunOnceAsync(CancellationToken stopping)
     {
         var held = await locks.AcquireAsync(name, Timeout.InfiniteTimeSpan, permits: 1, stopping).ConfigureAwait(false);
         await using (held!.ConfigureAwait(false))
         {
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, held!.Lost);
-            using var warning = held.Lost.Register(() => LogLost(logger, name));
+            var ofService = new CancellationTokenSource();
+            using var forwarding = ended.Token.Register(() => _ = CancelServiceAsync(ofService));
+            using var warning = held.Lost.Register(() =>
+            {
+                if (!stopping.IsCancellationRequested)
+                {
+                    LogLost(logger, name);
+                }
+            });
             LogElected(logger, name, held.Token);
             _isElected = true;
             try
             {
-                await RunServiceAsync(held.Token, ended.Token).ConfigureAwait(false);
+                await RunServiceAsync(held.Token, ofService.Token).ConfigureAwait(false);
                 await Task.Delay(Timeout.InfiniteTimeSpan, ended.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (ended.IsCancellationRequested)
@@ -89,7 +110,21 @@ internal sealed partial class ElectedServiceRunner(
             finally
             {
                 _isElected = false;
+                _ = CancelServiceAsync(ofService);
             }
+        }
+    }
+
+    /// <summary>Cancels the service's token at once. Its callbacks may block, so nothing waits for them.</summary>
+    private async Task CancelServiceAsync(CancellationTokenSource source)
+    {
+        try
+        {
+            await source.CancelAsync().ConfigureAwait(false);
+        }
+        catch (AggregateException failure)
+        {
+            LogCallbackFailed(logger, name, failure);
         }
     }
 
