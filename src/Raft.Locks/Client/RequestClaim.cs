@@ -54,6 +54,7 @@ internal sealed class RequestClaim(
         }
     }
 
+    /// <summary>Also ends if another request of the owner has made the claim absent.</summary>
     private async Task WaitForGrantAsync(TimeSpan maxWait, TimeProvider time, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(maxWait > TimeSpan.Zero ? maxWait : TimeSpan.Zero, time);
@@ -62,6 +63,7 @@ internal sealed class RequestClaim(
         try
         {
             while (await group.InspectAsync(query, ended.Token).ConfigureAwait(false) is var resource
+                && (resource.Waiting is [] || Queued is not { PassesOver: true })
                 && !resource.Holders.Any(holder => holder.Claim.Owner == acquire.Owner))
             {
                 try

@@ -12,7 +12,10 @@ internal abstract record CoordinationQuery;
 /// <param name="Name">The resource's name.</param>
 internal sealed record Inspect(string Name) : CoordinationQuery
 {
-    /// <summary>An owner that needs only its own permits, however long the queue is. An earlier release returns all.</summary>
+    /// <summary>
+    /// An owner that needs only its own permits, and its waiter if that is absent, however long the queue is. An earlier release
+    /// returns all.
+    /// </summary>
     public string? HeldBy { get; init; }
 }
 

@@ -20,7 +20,7 @@ internal static class LockChanges
         return writer.ToArray();
     }
 
-    /// <summary>The key that changes when a queued claim of an owner is granted. No key is a prefix of another.</summary>
+    /// <summary>The key that changes when an owner's queued claim is granted, or departs. No key is another's prefix.</summary>
     public static byte[] KeyOfGrants(string owner)
     {
         var writer = new WireWriter(0);
@@ -30,6 +30,9 @@ internal static class LockChanges
     }
 
     public static KeyChange HoldersChanged(string name) => new(0, KeyOfHolders(name), ReadOnlyMemory<byte>.Empty);
+
+    /// <summary>Wakes the owner's other open requests, which then make its claim present again.</summary>
+    public static KeyChange Departed(LockClaim claim) => new(0, KeyOfGrants(claim.Owner), ReadOnlyMemory<byte>.Empty);
 
     public static KeyChange Granted(string name, Holder holder)
     {

@@ -100,7 +100,9 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
             {
                 (null, _) => new ResourceInfo([], []),
                 ({ } held, null) => new ResourceInfo(held.Holders, held.Waiters),
-                ({ } held, var owner) => new ResourceInfo(held.Holders.RemoveAll(holder => holder.Claim.Owner != owner), []),
+                ({ } held, var owner) => new ResourceInfo(
+                    held.Holders.RemoveAll(holder => holder.Claim.Owner != owner),
+                    held.Absent.Contains(new(owner, 0)) ? [new(owner, 0)] : []),
             },
             list => ResourceListing.Read(_resources, _names, list));
     }
@@ -508,6 +510,11 @@ internal sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreO
 
     private void RecordChanges(string name, Resource? before, Resource after)
     {
+        if (_feed is not null && before is not null && after.Absent.Count > before.Absent.Count)
+        {
+            _changes.AddRange(after.Absent.Where(claim => !before.Absent.Contains(claim)).Select(LockChanges.Departed));
+        }
+
         if (_feed is null || before?.Holders.SequenceEqual(after.Holders) is true)
         {
             return;
