@@ -106,7 +106,7 @@ internal sealed class KeyCommands(ServerOptions servers)
     private CliCommand CreateIncrement()
     {
         var delta = CommandHelpers.Number("--by", "The number to add, which may be negative. Default: 1", long.MinValue);
-        var timeToLive = TimeToLive("Seconds until the key expires, if this command adds it. Default: never");
+        var timeToLive = TimeToLive("Seconds until the key expires, unless it has a time already. Default: never");
         return servers.WithRequest(
             new("increment", "Add to a key's number atomically; a missing key counts as 0") { _options.Key, delta, timeToLive },
             parsed => (HttpMethod.Post, PathOf(parsed, timeToLive) + DataOptions.Parameter("add", parsed.GetValue(delta) ?? 1)));
