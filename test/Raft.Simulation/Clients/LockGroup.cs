@@ -28,6 +28,9 @@ internal sealed class LockGroup(
 
     private readonly Dictionary<string, TimeSpan> _renewals = [];
 
+    // A request that is in flight when its client stops may arrive after the owner has left.
+    private readonly HashSet<string> _leaving = [];
+
     /// <summary>Called when a time to live has passed since the process sent its last acknowledged renewal.</summary>
     public Action? RenewalsLapsed { get; set; }
 
@@ -42,6 +45,11 @@ internal sealed class LockGroup(
     {
         var sent = world.Elapsed;
         var sentByOwnClock = process.GetTimestamp();
+        if (command is Leave leave)
+        {
+            _leaving.Add(leave.Owner);
+        }
+
         var applied = (Applied)await AskAsync(Next, timeout, cancellationToken).ConfigureAwait(false);
         if (command is not KeepAlive && random.Chance(_duplicateRate))
         {
@@ -108,7 +116,7 @@ internal sealed class LockGroup(
         {
             _renewals[owner!] = sent;
         }
-        else if (response is Expired && owner is not null)
+        else if (response is Expired && owner is not null && !_leaving.Contains(owner))
         {
             var (sinceRenewal, timeToLive) =
                 ((world.Elapsed - _renewals[owner]) * (1 + swarm.ClockDrift), swarm.Load.LockTimeToLive);

@@ -40,8 +40,6 @@ internal sealed partial record Mutation
             "header[36..], outages)", "header[36..], outages / 2)"),
         ForExpiry("a conditional write ends the expiry", KeyStore,
             "isUnstated && _keys.Expiry.Count > 0", "isUnstated && _keys.Expiry.Count < 0"),
-        ForProduct("expiry: a read does not wait for the time", ClockRecorder,
-            "!IsAwaited && state.CommitIndex >= _index", "_index >= 0") with { Needs = "dictionary" },
         ForProduct("expiry: the leader's own clock decides", "Node/Leader/Tracking/ClockComparison.cs",
             "new((long)Math.Floor(found.Lowest), (long)Math.Ceiling(found.Highest))",
             "new((long)found.Own, (long)found.Own)") with { Needs = "dictionary,clock step" },

@@ -69,10 +69,18 @@ internal sealed class LockRules(Action<string> report)
 
         _checkedUpTo = command.Index;
         var description = $"entry {command.Index} ({request})";
+
+        // A command first ends the owners that have expired, whose locks pass over the waiter that returns with it.
+        var returning = request is Acquire { Ticket: 0 } again && !IsPresent(new(again.Owner, 0)) ? again.Owner : null;
         TrackPresence(request, command.Level);
         for (var position = 0; position < before.Count; position++)
         {
-            CheckOrder(description, LockTable.Names[position], request, before[position], after[position]);
+            CheckOrder(description, LockTable.Names[position], request, returning, before[position], after[position]);
+            if (request is Leave leave && after[position].Waiting.Any(claim => claim.Owner == leave.Owner))
+            {
+                report($"{description} left its owner waiting for '{LockTable.Names[position]}'");
+            }
+
             if (after[position].Waiting.FirstOrDefault(IsPresent) is { } present
                 && after[position].Holders.Count < LockTable.PermitsOf(LockTable.Names[position]))
             {
@@ -136,7 +144,7 @@ internal sealed class LockRules(Action<string> report)
         resource.Holders.Select(static holder => holder.Claim).Concat(resource.Waiting);
 
     private void CheckOrder(
-        string description, string name, CoordinationCommand request, ResourceInfo before, ResourceInfo after)
+        string description, string name, CoordinationCommand request, string? returning, ResourceInfo before, ResourceInfo after)
     {
         if (ClaimsOf(before).Except(ClaimsOf(after)).Any(
             claim => request is Acquire acquire && Supersedes(acquire.Owner, claim.Owner)))
@@ -154,7 +162,8 @@ internal sealed class LockRules(Action<string> report)
                 report($"{description} granted '{name}' to {granted.Claim}, which no request awaits");
             }
 
-            var ahead = before.Waiting.TakeWhile(claim => claim != granted.Claim).Where(IsPresent);
+            var ahead = before.Waiting.TakeWhile(claim => claim != granted.Claim)
+                .Where(claim => IsPresent(claim) && claim.Owner != returning);
             if (ahead.FirstOrDefault(after.Waiting.Contains) is { } overtaken)
             {
                 report(

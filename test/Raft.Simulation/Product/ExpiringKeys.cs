@@ -199,7 +199,7 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
                 continue;
             }
 
-            // Below the level of real time, the time from a backup to its restore does not count.
+            // After a renewal, or below the level of real time, the time from a backup to its restore does not count.
             var age = Cluster.Now - new TimeSpan(read.Value);
             var mayBeDated = read.Value != _undatedLicense;
             if (service.Rewinds is [.., { Restored: { } content } restore] && restore.End < start
@@ -230,6 +230,22 @@ internal sealed class ExpiringKeys(DictionaryService service, RaftClient client)
         await service.TryCallAsync(async () => isAdded = await _licenses.TryAddAsync("license", birth, LongTimeToLive));
         _datedLicense = isAdded && isDated ? (birth, Cluster.Now) : _datedLicense;
         _undatedLicense = isAdded && !MayHaveRealTime ? birth : _undatedLicense;
+        if (isAdded && Cluster.World.Seed % 3 == 0)
+        {
+            _datedLicense = null;
+            await service.TryCallAsync(() => RenewLicenseAsync(birth));
+        }
+    }
+
+    /// <summary>Renews the long-lived key, and then changes its value, so that a backup shows the renewal.</summary>
+    private async Task RenewLicenseAsync(long birth)
+    {
+        if (await _licenses.TryRenewAsync("license", LongTimeToLive) && await _licenses.GetAsync("license") is { } read
+            && read.Value == birth && await _licenses.TryUpdateAsync("license", birth + 1, read.Version, keepTimeToLive: true)
+            && !IsRewoundSince(new TimeSpan(birth)))
+        {
+            _undatedLicense = birth + 1;
+        }
     }
 
     /// <summary>Rewrites the long-lived key, which must keep its time, or else refuse the write.</summary>
