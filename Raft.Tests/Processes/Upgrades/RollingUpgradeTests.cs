@@ -71,12 +71,12 @@ public abstract class RollingUpgradeTests : IDisposable
         await ReplaceAsync(n2, _new, load);
         await AssertLevelsAsync(_ => level);
         await AssertRollbackAfterIncrementAsync(n1, load);
+        await ReplaceAsync(n1, _new, load);
         if (FinishEndsRollback)
         {
             await AssertFinishIsRefusedAsync(n2, n3, load);
         }
 
-        await ReplaceAsync(n1, _new, load);
         await ReplaceAsync(n3, _new, load);
         await AssertLevelsAsync(group => group == Counter.Group ? Math.Max(level, GroupLevel.ExactExpiry) : level);
         await Poll.UntilPassedAsync(() => _new.RunAsync(n1, "upgrade", "finish"));
