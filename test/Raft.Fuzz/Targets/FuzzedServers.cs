@@ -117,7 +117,9 @@ internal sealed class FuzzedServers : IDisposable
             }
         }
 
-        return state.Append(await GetAsync(HttpPorts[0], "kv?limit=1000")).ToString();
+        // The list's revision also moves with the leader's own entries.
+        using var list = JsonDocument.Parse(await GetAsync(HttpPorts[0], "kv?limit=1000"));
+        return state.Append(list.RootElement.GetProperty("keys").GetRawText()).ToString();
     }
 
     /// <summary>Checks that the protected state is unchanged, and calls <see cref="RequireWithinLimits"/>.</summary>
