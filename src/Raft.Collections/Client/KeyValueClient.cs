@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using Raft.Actors.Client;
+using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Logging;
 using Raft.Collections.StateMachine;
 
@@ -268,7 +269,7 @@ internal sealed class KeyValueClient(RaftClient client)
 
                 if (read.Changes.IsEmpty)
                 {
-                    await Task.Delay(client.Settings.MinBackoff, client.Time, timeout.Token).ConfigureAwait(false);
+                    await client.Time.DelayAsync(client.Settings.MinBackoff, timeout.Token).ConfigureAwait(false);
                 }
             }
 
