@@ -13,10 +13,10 @@ public sealed class CoordinationClientTests : CoordinationTest
         var (a, b) = (Connect(), Connect());
         await using var first = ClientOf(a, "a");
         await using var second = ClientOf(b, "b");
-        var held = await first.AcquireAsync("door");
-        Assert.Null(await second.AcquireAsync("door"));
+        var held = await first.AcquireAsync("file");
+        Assert.Null(await second.AcquireAsync("file"));
 
-        var waiting = second.AcquireAsync("door", TimeSpan.FromMinutes(10));
+        var waiting = second.AcquireAsync("file", TimeSpan.FromMinutes(10));
         await AdvanceAsync(TimeSpan.FromMinutes(2));
         Assert.False(waiting.IsCompleted);
         Assert.True(held!.IsHeld);
@@ -48,7 +48,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         var connection = Connect();
         connection.IsDisconnected = true;
         await using var client = ClientOf(connection, "a");
-        var acquiring = client.AcquireAsync("door");
+        var acquiring = client.AcquireAsync("file");
         await AdvanceAsync(Settings.SafeHoldTime);
 
         connection.IsDisconnected = false;
@@ -69,13 +69,13 @@ public sealed class CoordinationClientTests : CoordinationTest
         var shortTimeout = Settings with { RequestTimeout = TimeSpan.FromSeconds(1) };
         await using var first = ClientOf(connection, "a", shortTimeout);
         await using var second = ClientOf(Connect(), "b");
-        var held = await first.AcquireAsync("door");
+        var held = await first.AcquireAsync("file");
         connection.IsDisconnected = true;
         var releasing = held!.DisposeAsync().AsTask();
         await AdvanceAsync(2 * shortTimeout.RequestTimeout);
         connection.IsDisconnected = false;
 
-        Assert.NotNull(await AdvanceUntil(second.AcquireAsync("door", Settings.TimeToLive / 2)));
+        Assert.NotNull(await AdvanceUntil(second.AcquireAsync("file", Settings.TimeToLive / 2)));
         await releasing;
     }
 
@@ -85,10 +85,10 @@ public sealed class CoordinationClientTests : CoordinationTest
         await using var second = ClientOf(Connect(), "b");
         await using (var first = ClientOf(Connect(), "a"))
         {
-            Assert.NotNull(await first.AcquireAsync("door"));
+            Assert.NotNull(await first.AcquireAsync("file"));
         }
 
-        Assert.NotNull(await second.AcquireAsync("door"));
+        Assert.NotNull(await second.AcquireAsync("file"));
     }
 
     /// <summary>
@@ -101,11 +101,11 @@ public sealed class CoordinationClientTests : CoordinationTest
         var (a, b) = (Connect(), Connect());
         await using var first = ClientOf(a, "a");
         await using var second = ClientOf(b, "b");
-        var held = await first.AcquireAsync("door");
+        var held = await first.AcquireAsync("file");
         await AdvanceAsync(TimeSpan.FromSeconds(4));
 
         a.IsDisconnected = true;
-        var waiting = second.AcquireAsync("door", Timeout.InfiniteTimeSpan);
+        var waiting = second.AcquireAsync("file", Timeout.InfiniteTimeSpan);
         while (!waiting.IsCompleted)
         {
             Assert.True(held!.IsHeld || held.Lost.IsCancellationRequested);
@@ -117,7 +117,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.True(held.Lost.IsCancellationRequested);
 
         a.IsDisconnected = false;
-        Assert.Null(await AdvanceUntil(first.AcquireAsync("door")));
+        Assert.Null(await AdvanceUntil(first.AcquireAsync("file")));
     }
 
     /// <summary>A service may start, and request a lock, before its Raft group is running.</summary>
@@ -128,7 +128,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
         connection.IsDisconnected = true;
-        var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan);
+        var waiting = client.AcquireAsync("file", Timeout.InfiniteTimeSpan);
         await AdvanceAsync(2 * Settings.RequestTimeout);
         Assert.False(waiting.IsCompleted);
         await Assert.ThrowsAsync<RaftRequestException>(
@@ -142,7 +142,7 @@ public sealed class CoordinationClientTests : CoordinationTest
     public async Task Stop_reports_the_loss_of_held_locks_and_not_of_released_ones()
     {
         var client = ClientOf(Connect(), "a");
-        var (released, held) = (await client.AcquireAsync("door"), await client.AcquireAsync("window"));
+        var (released, held) = (await client.AcquireAsync("file"), await client.AcquireAsync("window"));
         await released!.DisposeAsync();
 
         await client.DisposeAsync();
@@ -157,8 +157,8 @@ public sealed class CoordinationClientTests : CoordinationTest
         await using var client = ClientOf(Connect(), "a");
         await using var other = ClientOf(Connect(), "b");
         client.StopAcquiringOn(stopping.Token);
-        var (own, foreign) = (await client.AcquireAsync("window"), await other.AcquireAsync("door"));
-        var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan);
+        var (own, foreign) = (await client.AcquireAsync("window"), await other.AcquireAsync("file"));
+        var waiting = client.AcquireAsync("file", Timeout.InfiniteTimeSpan);
 
         await stopping.CancelAsync();
         await AdvanceAsync(2 * Settings.TimeToLive);
@@ -176,7 +176,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         var connection = Connect();
         var client = ClientOf(connection, "a");
         client.StopAcquiringOn(stopping.Token);
-        var held = await Task.WhenAll(client.AcquireAsync("door"), client.AcquireAsync("window"), client.AcquireAsync("gate"));
+        var held = await Task.WhenAll(client.AcquireAsync("file"), client.AcquireAsync("window"), client.AcquireAsync("gate"));
         connection.IsDisconnected = true;
         await stopping.CancelAsync();
         var start = Time.GetUtcNow();
@@ -202,9 +202,9 @@ public sealed class CoordinationClientTests : CoordinationTest
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
-        var held = await client.AcquireAsync("door");
+        var held = await client.AcquireAsync("file");
         var again = new TaskCompletionSource<HeldResource?>();
-        held!.Lost.Register(() => again.SetResult(Task.Run(() => client.AcquireAsync("door")).GetAwaiter().GetResult()));
+        held!.Lost.Register(() => again.SetResult(Task.Run(() => client.AcquireAsync("file")).GetAwaiter().GetResult()));
 
         await connection.ApplyAsync(new Leave("a1"), Settings.RequestTimeout, default);
         var next = await AdvanceUntil(again.Task).WaitAsync(TimeSpan.FromSeconds(30));
@@ -221,13 +221,13 @@ public sealed class CoordinationClientTests : CoordinationTest
     {
         await using var client = ClientOf(Connect(), "a");
         await using var other = ClientOf(Connect(), "b");
-        var held = await client.AcquireAsync("door");
+        var held = await client.AcquireAsync("file");
         await client.StopAsync(isLeaving: false);
 
         Assert.True(held!.Lost.IsCancellationRequested);
-        Assert.Null(await other.AcquireAsync("door"));
+        Assert.Null(await other.AcquireAsync("file"));
         await AdvanceAsync(Settings.TimeToLive);
-        Assert.NotNull(await other.AcquireAsync("door"));
+        Assert.NotNull(await other.AcquireAsync("file"));
     }
 
     [Fact]
@@ -240,8 +240,8 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.NotNull(await first.AcquireAsync("window"));
 
         a.ResponsesToLose = 1;
-        await Assert.ThrowsAsync<RaftRequestException>(() => AdvanceUntil(first.AcquireAsync("door")));
-        Assert.NotNull(await AdvanceUntil(second.AcquireAsync("door", TimeSpan.FromSeconds(1))));
+        await Assert.ThrowsAsync<RaftRequestException>(() => AdvanceUntil(first.AcquireAsync("file")));
+        Assert.NotNull(await AdvanceUntil(second.AcquireAsync("file", TimeSpan.FromSeconds(1))));
     }
 
     [Fact]
@@ -249,17 +249,17 @@ public sealed class CoordinationClientTests : CoordinationTest
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
-        await using var held = await client.AcquireAsync("door");
-        Assert.Null(await AdvanceUntil(client.AcquireAsync("door", TimeSpan.FromSeconds(1))));
+        await using var held = await client.AcquireAsync("file");
+        Assert.Null(await AdvanceUntil(client.AcquireAsync("file", TimeSpan.FromSeconds(1))));
 
         using var cancellation = new CancellationTokenSource();
-        var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan, cancellationToken: cancellation.Token);
+        var waiting = client.AcquireAsync("file", Timeout.InfiniteTimeSpan, cancellationToken: cancellation.Token);
         await AdvanceAsync(TimeSpan.FromSeconds(1));
-        Assert.Single((await client.InspectAsync("door")).Waiting);
+        Assert.Single((await client.InspectAsync("file")).Waiting);
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => AdvanceUntil(waiting));
         await AdvanceAsync(Settings.PollInterval);
-        Assert.Empty((await client.InspectAsync("door")).Waiting);
+        Assert.Empty((await client.InspectAsync("file")).Waiting);
     }
 
     [Fact]
@@ -268,10 +268,10 @@ public sealed class CoordinationClientTests : CoordinationTest
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(Connect(), "b");
         var held = new Queue<HeldResource>();
-        held.Enqueue((await first.AcquireAsync("door", permits: 2))!);
-        held.Enqueue((await second.AcquireAsync("door", permits: 2))!);
+        held.Enqueue((await first.AcquireAsync("file", permits: 2))!);
+        held.Enqueue((await second.AcquireAsync("file", permits: 2))!);
         var waiting = Enumerable.Range(0, 10)
-            .Select(number => (number % 2 == 0 ? first : second).AcquireAsync("door", Timeout.InfiniteTimeSpan, permits: 2))
+            .Select(number => (number % 2 == 0 ? first : second).AcquireAsync("file", Timeout.InfiniteTimeSpan, permits: 2))
             .ToList();
         var commands = Commands;
 
@@ -283,7 +283,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         }
 
         Assert.Equal(commands + waiting.Count, Commands);
-        Assert.Equal(held.Select(static one => one.Token), (await first.InspectAsync("door")).Holders.Select(one => one.Token));
+        Assert.Equal(held.Select(static one => one.Token), (await first.InspectAsync("file")).Holders.Select(one => one.Token));
     }
 
     [Theory]
@@ -293,8 +293,8 @@ public sealed class CoordinationClientTests : CoordinationTest
     {
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(new Connection(this) { LosesChanges = true, LacksChanges = isPreviousRelease }, "b");
-        var held = await first.AcquireAsync("door");
-        var waiting = second.AcquireAsync("door", Timeout.InfiniteTimeSpan);
+        var held = await first.AcquireAsync("file");
+        var waiting = second.AcquireAsync("file", Timeout.InfiniteTimeSpan);
 
         await held!.DisposeAsync();
         await AdvanceAsync(TimeSpan.FromSeconds(seconds));
@@ -308,7 +308,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         var connection = Connect();
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(connection, "b");
-        var held = await first.AcquireAsync("door");
+        var held = await first.AcquireAsync("file");
         var turns = Enumerable.Range(0, 500).Select(_ => TakeTurnAsync()).ToList();
 
         await AdvanceAsync(TimeSpan.FromSeconds(3));
@@ -320,7 +320,7 @@ public sealed class CoordinationClientTests : CoordinationTest
 
         async Task<long> TakeTurnAsync()
         {
-            await using var turn = await second.AcquireAsync("door", Timeout.InfiniteTimeSpan).ConfigureAwait(false);
+            await using var turn = await second.AcquireAsync("file", Timeout.InfiniteTimeSpan).ConfigureAwait(false);
             return turn!.Token;
         }
     }
@@ -329,11 +329,11 @@ public sealed class CoordinationClientTests : CoordinationTest
     public async Task Observer_sees_a_new_holder_and_its_value_without_time_passing()
     {
         await using var client = ClientOf(Connect(), "a");
-        await using var states = client.ObserveAsync("door").GetAsyncEnumerator();
+        await using var states = client.ObserveAsync("file").GetAsyncEnumerator();
         Assert.True(await states.MoveNextAsync());
 
         var next = states.MoveNextAsync().AsTask();
-        await using var held = await client.AcquireAsync("door");
+        await using var held = await client.AcquireAsync("file");
         Assert.True(await next.WaitAsync(TimeSpan.FromSeconds(30)));
         next = states.MoveNextAsync().AsTask();
         await held!.ProclaimAsync("here");
@@ -352,17 +352,17 @@ public sealed class CoordinationClientTests : CoordinationTest
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(dyingConnection, "b");
         await using var third = ClientOf(Connect(), "c");
-        var held = await first.AcquireAsync("door");
+        var held = await first.AcquireAsync("file");
         using var death = new CancellationTokenSource();
-        var dead = second.AcquireAsync("door", Timeout.InfiniteTimeSpan, cancellationToken: death.Token);
+        var dead = second.AcquireAsync("file", Timeout.InfiniteTimeSpan, cancellationToken: death.Token);
         await AdvanceAsync(Settings.PollInterval);
-        var waiting = third.AcquireAsync("door", Timeout.InfiniteTimeSpan);
+        var waiting = third.AcquireAsync("file", Timeout.InfiniteTimeSpan);
         await AdvanceAsync(Settings.PollInterval);
-        Assert.Equal(["b1", "c1"], (await first.InspectAsync("door")).Waiting.Select(static claim => claim.Owner));
+        Assert.Equal(["b1", "c1"], (await first.InspectAsync("file")).Waiting.Select(static claim => claim.Owner));
 
         dyingConnection.IsDisconnected = true;
         await held!.DisposeAsync();
-        Assert.Equal("b1", Assert.Single((await first.InspectAsync("door")).Holders).Claim.Owner);
+        Assert.Equal("b1", Assert.Single((await first.InspectAsync("file")).Holders).Claim.Owner);
         await AdvanceAsync(Settings.TimeToLive);
 
         Assert.True((await waiting.WaitAsync(TimeSpan.FromSeconds(30)))!.IsHeld);

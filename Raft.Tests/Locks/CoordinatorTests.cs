@@ -23,16 +23,16 @@ public sealed class CoordinatorTests
     public void Lock_is_granted_to_one_owner_and_then_to_the_first_waiter()
     {
         EnterAll("a", "b", "c");
-        var first = Token(new Acquire("door", "a", 1));
-        Assert.Equal(new Held("a"), Send(new Acquire("door", "b", 1)));
-        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "b", 2, IsWaiting: true)));
-        Assert.Equal(new Waiting(1, TimeToLive), Send(new Acquire("door", "c", 1, IsWaiting: true)));
-        Assert.Equal(first, Token(new Acquire("door", "a", 1)));
+        var first = Token(new Acquire("file", "a", 1));
+        Assert.Equal(new Held("a"), Send(new Acquire("file", "b", 1)));
+        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("file", "b", 2, IsWaiting: true)));
+        Assert.Equal(new Waiting(1, TimeToLive), Send(new Acquire("file", "c", 1, IsWaiting: true)));
+        Assert.Equal(first, Token(new Acquire("file", "a", 1)));
 
-        Send(new Release("door", "a", 1));
-        var second = Token(new Acquire("door", "b", 2));
+        Send(new Release("file", "a", 1));
+        var second = Token(new Acquire("file", "b", 2));
         Assert.True(second > first);
-        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "c", 1)));
+        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("file", "c", 1)));
     }
 
     [Theory]
@@ -41,13 +41,13 @@ public sealed class CoordinatorTests
     public async Task Claim_of_a_new_owner_takes_one_command_if_the_level_allows(int level, int commands)
     {
         _level = level;
-        var claim = new RequestClaim(group: null!, new("door", "a", 0), TimeToLive, command => Task.FromResult(Send(command)));
+        var claim = new RequestClaim(group: null!, new("file", "a", 0), TimeToLive, command => Task.FromResult(Send(command)));
 
         Assert.IsType<Granted>(await claim.AcquireAsync(TimeSpan.Zero, TimeProvider.System, default));
 
-        Assert.Equal((commands, "a"), (_index, Assert.Single(Inspect("door").Holders).Claim.Owner));
+        Assert.Equal((commands, "a"), (_index, Assert.Single(Inspect("file").Holders).Claim.Owner));
         Send(claim.Leave);
-        Assert.Empty(Inspect("door").Holders);
+        Assert.Empty(Inspect("file").Holders);
     }
 
     /// <summary>The previous release skips the property that it does not know.</summary>
@@ -106,12 +106,12 @@ public sealed class CoordinatorTests
         EnterAll("a");
         var backup = StateMachineCheck.WriteSnapshot(_coordinator);
         _index = 10_000;
-        var lost = Token(new Acquire("door", "a", 1));
+        var lost = Token(new Acquire("file", "a", 1));
 
         (_coordinator, _index) = (new Coordinator(), 5);
         Import(backup);
         EnterAll("a");
-        var next = Token(new Acquire("door", "a", 1));
+        var next = Token(new Acquire("file", "a", 1));
         Assert.True(next > lost);
         Assert.True(Token(new Acquire("window", "a", 2)) > next);
     }
@@ -123,18 +123,18 @@ public sealed class CoordinatorTests
     [Fact]
     public void Reacquired_lock_expires_after_the_most_recently_requested_time_to_live()
     {
-        var worker = new Acquire("door", "worker", 0, TimeToLive: TimeToLive);
+        var worker = new Acquire("file", "worker", 0, TimeToLive: TimeToLive);
         var incarnation = Enter("worker");
-        Send(new Release("door", "worker", 0, Token(worker with { Incarnation = incarnation, TimeToLive = 10 * TimeToLive })));
+        Send(new Release("file", "worker", 0, Token(worker with { Incarnation = incarnation, TimeToLive = 10 * TimeToLive })));
         Enter("worker");
         Token(worker with { Incarnation = incarnation });
 
         _now += TimeToLive;
         Enter("other");
-        Send(new Release("door", "other", 1, Token(new Acquire("door", "other", 1))));
+        Send(new Release("file", "other", 1, Token(new Acquire("file", "other", 1))));
         Assert.Equal(new Expired(), Send(worker with { Incarnation = incarnation }));
         Token(worker with { Incarnation = Enter("worker") });
-        Assert.IsType<Refused>(Send(new Release("door", "worker", 0)));
+        Assert.IsType<Refused>(Send(new Release("file", "worker", 0)));
     }
 
     /// <summary>
@@ -149,7 +149,7 @@ public sealed class CoordinatorTests
         for (var number = 0; number < 100; number++, _now++)
         {
             EnterAll($"{number}");
-            Send(new Release("door", $"{number}", 0, Token(new Acquire("door", $"{number}", 0))));
+            Send(new Release("file", $"{number}", 0, Token(new Acquire("file", $"{number}", 0))));
         }
 
         Assert.IsType<KeptAlive>(Send(new KeepAlive("idle")));
@@ -161,19 +161,19 @@ public sealed class CoordinatorTests
     public void Lock_stays_with_its_holder_when_an_older_state_is_imported()
     {
         EnterAll("a", "b");
-        Token(new Acquire("door", "b", 1));
+        Token(new Acquire("file", "b", 1));
         Send(new Add("invoices", 1));
         var backup = StateMachineCheck.WriteSnapshot(_coordinator);
-        Send(new Release("door", "b", 1));
+        Send(new Release("file", "b", 1));
         Send(new Add("invoices", 1));
-        var held = Token(new Acquire("door", "a", 1));
+        var held = Token(new Acquire("file", "a", 1));
 
         Import(backup);
-        Assert.Equal(new Held("a"), Send(new Acquire("door", "b", 2)));
-        Assert.Equal(held, Token(new Acquire("door", "a", 1)));
+        Assert.Equal(new Held("a"), Send(new Acquire("file", "b", 2)));
+        Assert.Equal(held, Token(new Acquire("file", "a", 1)));
         Assert.Equal(new Counted(1), Send(new Add("invoices", 0)));
-        Send(new Release("door", "a", 1));
-        Assert.True(Token(new Acquire("door", "b", 3)) > held);
+        Send(new Release("file", "a", 1));
+        Assert.True(Token(new Acquire("file", "b", 3)) > held);
     }
 
     /// <summary>
@@ -183,12 +183,12 @@ public sealed class CoordinatorTests
     public void Delayed_release_does_not_end_a_later_grant()
     {
         EnterAll("a");
-        var first = Token(new Acquire("door", "a", 1));
-        Send(new Release("door", "a", 1));
-        var second = Token(new Acquire("door", "a", 2));
+        var first = Token(new Acquire("file", "a", 1));
+        Send(new Release("file", "a", 1));
+        var second = Token(new Acquire("file", "a", 2));
         Assert.True(second > first);
-        Send(new Release("door", "a", 1));
-        Assert.Equal(second, Token(new Acquire("door", "a", 2)));
+        Send(new Release("file", "a", 1));
+        Assert.Equal(second, Token(new Acquire("file", "a", 2)));
     }
 
     /// <summary>
@@ -199,9 +199,9 @@ public sealed class CoordinatorTests
     public void Release_without_a_token_never_ends_a_later_grant_even_after_expiry_and_a_restore()
     {
         EnterAll("a");
-        var token = Token(new Acquire("door", "a", 0));
-        Assert.IsType<Refused>(Send(new Release("door", "a", 0)));
-        Assert.Equal(new Done(), Send(new Release("door", "a", 0, token)));
+        var token = Token(new Acquire("file", "a", 0));
+        Assert.IsType<Refused>(Send(new Release("file", "a", 0)));
+        Assert.Equal(new Done(), Send(new Release("file", "a", 0, token)));
         EnterAll("a");
         var snapshot = StateMachineCheck.WriteSnapshot(_coordinator);
         _coordinator = new Coordinator();
@@ -209,8 +209,8 @@ public sealed class CoordinatorTests
 
         _now += 3 * TimeToLive;
         EnterAll("a");
-        Assert.IsType<Granted>(Send(new Acquire("door", "a", 0)));
-        Assert.IsType<Refused>(Send(new Release("door", "a", 0)));
+        Assert.IsType<Granted>(Send(new Acquire("file", "a", 0)));
+        Assert.IsType<Refused>(Send(new Release("file", "a", 0)));
     }
 
     /// <summary>
@@ -221,12 +221,12 @@ public sealed class CoordinatorTests
     public void Delayed_acquire_of_an_ended_claim_is_rejected_as_outdated()
     {
         EnterAll("a", "b");
-        Send(new Release("door", "a", 1));
-        Assert.Equal(new Outdated(), Send(new Acquire("door", "a", 1)));
-        Assert.IsType<Granted>(Send(new Acquire("door", "b", 1)));
-        Assert.Equal(new Held("b"), Send(new Acquire("door", "a", 2)));
-        Send(new Release("door", "b", 1));
-        Assert.Equal(new Outdated(), Send(new Acquire("door", "a", 2, IsWaiting: true)));
+        Send(new Release("file", "a", 1));
+        Assert.Equal(new Outdated(), Send(new Acquire("file", "a", 1)));
+        Assert.IsType<Granted>(Send(new Acquire("file", "b", 1)));
+        Assert.Equal(new Held("b"), Send(new Acquire("file", "a", 2)));
+        Send(new Release("file", "b", 1));
+        Assert.Equal(new Outdated(), Send(new Acquire("file", "a", 2, IsWaiting: true)));
     }
 
     [Fact]
@@ -234,13 +234,13 @@ public sealed class CoordinatorTests
     {
         Enter("a1", "10.0.0.1:4053");
         Enter("b", "10.0.0.2:4053");
-        var old = Token(new Acquire("door", "a1", 1));
+        var old = Token(new Acquire("file", "a1", 1));
         Assert.IsType<Granted>(Send(new Acquire("window", "a1", 2)));
-        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "b", 1, IsWaiting: true)));
+        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("file", "b", 1, IsWaiting: true)));
 
         var incarnation = Enter("a2", "10.0.0.1:4053");
-        Assert.True(Token(new Acquire("door", "a2", 1, Incarnation: incarnation)) > old);
-        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "b", 1, IsWaiting: true)));
+        Assert.True(Token(new Acquire("file", "a2", 1, Incarnation: incarnation)) > old);
+        Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("file", "b", 1, IsWaiting: true)));
 
         // A lock that the new process does not request stays with the dead owner until it expires; other processes may rely
         // on that.
@@ -250,7 +250,7 @@ public sealed class CoordinatorTests
         Send(new KeepAlive("b"));
         _now += TimeToLive / 2;
         Assert.IsType<Granted>(Send(new Acquire("window", "b", 3)));
-        Assert.Equal(new Held("a2"), Send(new Acquire("door", "b", 4)));
+        Assert.Equal(new Held("a2"), Send(new Acquire("file", "b", 4)));
     }
 
     /// <summary>The network may deliver a dead process's message after its successor has started.</summary>
@@ -259,14 +259,14 @@ public sealed class CoordinatorTests
     {
         var dead = Enter("a1", "10.0.0.1:4053");
         var incarnation = Enter("a2", "10.0.0.1:4053");
-        var held = Token(new Acquire("door", "a2", 1, Incarnation: incarnation));
-        Assert.Equal(new Held("a2"), Send(new Acquire("door", "a1", 1, Incarnation: dead)));
+        var held = Token(new Acquire("file", "a2", 1, Incarnation: incarnation));
+        Assert.Equal(new Held("a2"), Send(new Acquire("file", "a1", 1, Incarnation: dead)));
 
         // All of the dead process's messages are delivered again after the group has removed its owner.
         Send(new Leave("a1"));
         Assert.NotEqual(dead, Enter("a1", "10.0.0.1:4053"));
-        Assert.Equal(new Expired(), Send(new Acquire("door", "a1", 1, Incarnation: dead)));
-        Assert.Equal(held, Token(new Acquire("door", "a2", 1, Incarnation: incarnation)));
+        Assert.Equal(new Expired(), Send(new Acquire("file", "a1", 1, Incarnation: dead)));
+        Assert.Equal(held, Token(new Acquire("file", "a2", 1, Incarnation: incarnation)));
     }
 
     /// <summary>Two claims of one owner occur when, for example, two tasks in one process request the same lock.</summary>
@@ -274,27 +274,27 @@ public sealed class CoordinatorTests
     public void Two_claims_of_the_same_owner_are_mutually_exclusive()
     {
         EnterAll("a");
-        Assert.IsType<Granted>(Send(new Acquire("door", "a", 1)));
-        Assert.IsType<Waiting>(Send(new Acquire("door", "a", 2, IsWaiting: true)));
-        Send(new Release("door", "a", 1));
-        Assert.IsType<Granted>(Send(new Acquire("door", "a", 2)));
+        Assert.IsType<Granted>(Send(new Acquire("file", "a", 1)));
+        Assert.IsType<Waiting>(Send(new Acquire("file", "a", 2, IsWaiting: true)));
+        Send(new Release("file", "a", 1));
+        Assert.IsType<Granted>(Send(new Acquire("file", "a", 2)));
     }
 
     [Fact]
     public void Owner_that_is_not_renewed_loses_all_its_locks()
     {
         EnterAll("a", "b");
-        var old = Token(new Acquire("door", "a", 1));
+        var old = Token(new Acquire("file", "a", 1));
         Send(new Acquire("window", "a", 2));
-        Send(new Acquire("door", "b", 1, IsWaiting: true));
+        Send(new Acquire("file", "b", 1, IsWaiting: true));
         _now += TimeToLive - 1;
         Assert.Equal(new KeptAlive(TimeToLive), Send(new KeepAlive("b")));
-        Assert.Equal("a", Assert.Single(Inspect("door").Holders).Claim.Owner);
+        Assert.Equal("a", Assert.Single(Inspect("file").Holders).Claim.Owner);
 
         _now++;
         Assert.Equal(new Expired(), Send(new KeepAlive("a")));
         Assert.Equal(new Expired(), Send(new Acquire("window", "a", 2)));
-        Assert.True(Token(new Acquire("door", "b", 1)) > old);
+        Assert.True(Token(new Acquire("file", "b", 1)) > old);
         Assert.Empty(Inspect("window").Holders);
     }
 
@@ -318,7 +318,7 @@ public sealed class CoordinatorTests
     {
         EnterAll("a");
         _now = 5;
-        Assert.IsType<Granted>(Send(new Acquire("door", "a", 1)));
+        Assert.IsType<Granted>(Send(new Acquire("file", "a", 1)));
         Assert.Equal(_now + TimeToLive, ((ITimedStateMachine)_coordinator).Next?.LogTime);
         _now += TimeToLive;
         Assert.Equal(new Expired(), Send(new KeepAlive("a")));
@@ -425,17 +425,17 @@ public sealed class CoordinatorTests
         });
         EnterAll("a", "b");
         Assert.IsType<Refused>(Send(new Enter("c", TimeToLive)));
-        Assert.IsType<Refused>(Send(new Acquire("door", "a", 1, Permits: 3)));
-        var token = Token(new Acquire("door", "a", 2));
+        Assert.IsType<Refused>(Send(new Acquire("file", "a", 1, Permits: 3)));
+        var token = Token(new Acquire("file", "a", 2));
         Assert.IsType<Refused>(Send(new Acquire("window", "a", 3)));
-        Assert.IsType<Refused>(Send(new Acquire("door", "b", 1, IsWaiting: true)));
-        Assert.IsType<Refused>(Send(new Proclaim("door", token, "abc")));
+        Assert.IsType<Refused>(Send(new Acquire("file", "b", 1, IsWaiting: true)));
+        Assert.IsType<Refused>(Send(new Proclaim("file", token, "abc")));
         Assert.IsType<Refused>(Send(new Acquire("0123456789", "a", 4)));
         Send(new Add("one", 1));
         Assert.IsType<Refused>(Send(new Add("two", 1)));
 
         Assert.IsType<Entered>(Send(new Enter("a", TimeToLive)));
-        Assert.Equal(token, Token(new Acquire("door", "a", 2)));
+        Assert.Equal(token, Token(new Acquire("file", "a", 2)));
         Assert.Equal(new Counted(3), Send(new Add("one", 2)));
     }
 
@@ -503,16 +503,16 @@ public sealed class CoordinatorTests
         }
     }
 
-    private static string[] Names => ["door", "window", "seats"];
+    private static string[] Names => ["file", "window", "seats"];
 
     [Fact]
     public void Owner_from_before_a_rewind_cannot_renew_and_its_lock_is_free_after_one_time_to_live()
     {
         var incarnation = Enter("a");
-        var token = Token(new Acquire("door", "a", 1));
+        var token = Token(new Acquire("file", "a", 1));
         _now += TimeToLive / 2;
         EnterAll("waiter");
-        Send(new Acquire("door", "waiter", 1, IsWaiting: true));
+        Send(new Acquire("file", "waiter", 1, IsWaiting: true));
 
         new Epoch(EpochCause.Recovery, _index, _now, _now).StartIn(_coordinator);
         Restore(StateMachineCheck.WriteSnapshot(_coordinator));
@@ -520,13 +520,13 @@ public sealed class CoordinatorTests
         Assert.Equal(new Expired(), Send(new KeepAlive("a", incarnation)));
         Assert.Equal(new Expired(), Send(new KeepAlive("a", Token: token)));
         Assert.Equal(new Expired(), Send(new Acquire("window", "a", 2, Incarnation: incarnation)));
-        Assert.Equal(new Expired(), Send(new Proclaim("door", token, "leader")));
-        Assert.Empty(Inspect("door").Waiting);
+        Assert.Equal(new Expired(), Send(new Proclaim("file", token, "leader")));
+        Assert.Empty(Inspect("file").Waiting);
         _now += TimeToLive - 1;
         EnterAll("b");
-        Assert.Equal(new Held("a"), Send(new Acquire("door", "b", 1)));
+        Assert.Equal(new Held("a"), Send(new Acquire("file", "b", 1)));
         _now++;
-        Assert.True(Token(new Acquire("door", "b", 2)) > token);
+        Assert.True(Token(new Acquire("file", "b", 2)) > token);
     }
 
     [Fact]
@@ -545,17 +545,17 @@ public sealed class CoordinatorTests
         // The resource takes 208 bytes, and its holder 202.
         _coordinator = new Coordinator(new CoordinationLimits { Bytes = 410 });
         EnterAll("a", "b");
-        var token = Token(new Acquire("door", "a", 1));
+        var token = Token(new Acquire("file", "a", 1));
         CoordinationCommand[] growing =
         [
-            new Acquire("gate", "b", 1), new Acquire("door", "b", 2, IsWaiting: true), new Proclaim("door", token, "x"),
+            new Acquire("gate", "b", 1), new Acquire("file", "b", 2, IsWaiting: true), new Proclaim("file", token, "x"),
             new Add("count", 1),
         ];
 
         Assert.All(growing, command => Assert.IsType<Refused>(Send(command)));
         Assert.IsType<KeptAlive>(Send(new KeepAlive("a")));
-        Assert.Equal(token, Token(new Acquire("door", "a", 1)));
-        Send(new Release("door", "a", 1));
+        Assert.Equal(token, Token(new Acquire("file", "a", 1)));
+        Send(new Release("file", "a", 1));
         Token(new Acquire("hall", "b", 3));
     }
 

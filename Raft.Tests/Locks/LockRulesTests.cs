@@ -14,7 +14,7 @@ public sealed class LockRulesTests
 {
     private static readonly CoordinationSettings Settings = new() { TimeToLive = TimeSpan.FromSeconds(9) };
     private static readonly TimeSpan?[] Waits = [null, TimeSpan.FromSeconds(2), Timeout.InfiniteTimeSpan];
-    private static readonly string[] Names = ["door", "seats"];
+    private static readonly string[] Names = ["file", "seats"];
 
     private static readonly Gen<Step> AnyStep = Gen.Select(
         Gen.Enum<StepKind>(), Gen.Int[0, 1], Gen.Int[0, 999], static (kind, process, choice) => new Step(kind, process, choice));
