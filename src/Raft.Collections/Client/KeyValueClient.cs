@@ -169,7 +169,7 @@ internal sealed class KeyValueClient(RaftClient client)
                 failed.Failure is DeadlineExceeded or Overloaded
                 && client.Time.GetElapsedTime(startedAt) < client.Settings.WatchTimeout)
             {
-                await Task.Delay(RetryDelay, client.Time, cancellationToken).ConfigureAwait(false);
+                await client.Time.DelayAsync(RetryDelay, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -226,7 +226,7 @@ internal sealed class KeyValueClient(RaftClient client)
 
     private Task AwaitDeletionsAsync(long startedAt, CancellationToken cancellationToken) =>
         client.Time.GetElapsedTime(startedAt) < client.Settings.Timeout
-            ? Task.Delay(client.Settings.MinBackoff, client.Time, cancellationToken)
+            ? client.Time.DelayAsync(client.Settings.MinBackoff, cancellationToken)
             : throw new RaftRequestException(new DeadlineExceeded(
                 RaftOutcome.NotDone, 1,
                 "many keys expired while they were being read, and the leader has not deleted them yet; see 'raftctl status'"));
