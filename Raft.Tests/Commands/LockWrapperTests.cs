@@ -99,6 +99,41 @@ public sealed class LockWrapperTests : IAsyncLifetime
         Assert.Null(await ReadLineAsync(wrapper));
     }
 
+    [LinuxFact(SkipReason.ProcessTree)]
+    public async Task Lock_is_held_until_a_background_process_has_exited()
+    {
+        using var wrapper = await StartOrphanAsync();
+
+        Assert.Equal(1, await HoldersAsync());
+        await wrapper.StandardInput.WriteLineAsync();
+        await wrapper.WaitForExitAsync().WaitAsync(Timeout);
+        Assert.Equal((7, 0), (wrapper.ExitCode, await HoldersAsync()));
+    }
+
+    [LinuxTheory(SkipReason.ProcessTree)]
+    [InlineData(Signal.Terminate)]
+    [InlineData(Signal.Kill)]
+    internal async Task Signal_to_the_wrapper_ends_a_background_process(Signal signal)
+    {
+        using var wrapper = await StartOrphanAsync();
+
+        Spawner.Send(wrapper.Id, signal);
+
+        Assert.Null(await ReadLineAsync(wrapper));
+    }
+
+    [LinuxFact(SkipReason.ProcessTree)]
+    public async Task Background_process_is_killed_when_the_lock_is_lost()
+    {
+        using var wrapper = await StartOrphanAsync("--ttl", "6");
+
+        Volatile.Write(ref _logTime, 60_000);
+
+        Assert.Null(await ReadLineAsync(wrapper));
+        await wrapper.WaitForExitAsync().WaitAsync(Timeout);
+        Assert.Equal(1, wrapper.ExitCode);
+    }
+
     /// <summary>
     /// A disconnected waiter might retry through another server, so it keeps its position in the lock's queue for the usual
     /// grace period.
@@ -128,6 +163,15 @@ public sealed class LockWrapperTests : IAsyncLifetime
     private static async Task<string?> ReadLineAsync(Process process) =>
         await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout);
 
+    /// <summary>Runs a command that exits with 7, and leaves a process behind that waits for a line of input.</summary>
+    private async Task<Process> StartOrphanAsync(params string[] options)
+    {
+        var wrapper = Start("src/Raft.Tool/bin/Release/net10.0/raftctl.dll", "exec 3<&0; head -n 1 <&3 & exit 7", options);
+        Assert.Contains(
+            "holds the lock until", await wrapper.StandardError.ReadLineAsync().WaitAsync(Timeout), StringComparison.Ordinal);
+        return wrapper;
+    }
+
     // Under nohup or in a shell's background job, a child inherits that SIGHUP or SIGQUIT is ignored, unless env resets that.
     private Process Start(string program, string command, params string[] options) => Process.Start(new ProcessStartInfo(
         "env",
@@ -139,6 +183,7 @@ public sealed class LockWrapperTests : IAsyncLifetime
     {
         RedirectStandardInput = true,
         RedirectStandardOutput = true,
+        RedirectStandardError = true,
     })!;
 
     private Task<int> HoldersAsync() => CountAsync("holders");

@@ -73,7 +73,9 @@ internal static class LockCommand
         // Even if this process is asked to terminate, the lock is released only after the command has exited.
         using var stopRenewal = new CancellationTokenSource();
         var renewal = httpLock.RenewAsync(stopRenewal.Token);
-        var exit = process.WaitForExitAsync();
+        var exit = process.WaitForExitAsync(remaining => error.WriteLine(OneLine.Of(
+            $"{command[0]} has exited; raftctl holds the lock until its background processes have too: "
+            + string.Join(", ", remaining))));
         if (await Task.WhenAny(exit, renewal) == renewal)
         {
             // The command is unsafe to run without the lock, so it gets no grace period.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Text;
 
 namespace Raft.Commands;
 
@@ -12,23 +13,23 @@ internal static class ProcessTree
     private const int SigStop = 19;
 
     /// <summary>
-    /// Sends a signal to a process and all its descendants. Descendants are found through <c>/proc</c>, so outside Linux only
-    /// the process itself is signalled.
+    /// Sends a signal to processes and all their descendants. Descendants are found through <c>/proc</c>, so outside Linux only
+    /// the processes themselves are signalled.
     /// </summary>
-    /// <param name="root">The id of the root process.</param>
+    /// <param name="roots">The ids of the root processes.</param>
     /// <param name="signal">The signal number.</param>
     /// <param name="before">On Linux, called with the target processes before they are signalled.</param>
-    public static void Signal(int root, int signal, Action<IEnumerable<Member>> before)
+    public static void Signal(List<int> roots, int signal, Action<IEnumerable<Member>> before)
     {
         if (!OperatingSystem.IsLinux())
         {
-            _ = Send(root, signal);
+            roots.ForEach(root => _ = Send(root, signal));
             return;
         }
 
         // Suspend each process before looking for its children, so that it cannot start new ones during the traversal.
         var members = new Dictionary<int, Member>();
-        for (var found = Read().Where(member => member.Id == root).ToList(); found.Count > 0;)
+        for (var found = Read().Where(member => roots.Contains(member.Id)).ToList(); found.Count > 0;)
         {
             foreach (var member in found)
             {
@@ -56,12 +57,40 @@ internal static class ProcessTree
         ? []
         : [.. Read().Where(current => members.Any(recorded => (recorded.Id, recorded.Started) == (current.Id, current.Started)))];
 
+    /// <summary>Returns the processes whose environment contains a marker. Outside Linux, there are none.</summary>
+    public static ImmutableArray<Member> FindMarked(string marker)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            return [];
+        }
+
+        // One scan misses a process that is just forking and exiting, or replacing its program.
+        var bytes = Encoding.ASCII.GetBytes(marker);
+        return Scan() is { IsEmpty: false } found ? found : Scan();
+
+        ImmutableArray<Member> Scan() => [.. Read().Where(member => HasMarker(member.Id, bytes))];
+    }
+
     /// <summary>Kills the given processes that are still running.</summary>
     public static void Kill(ImmutableArray<Member> members)
     {
         foreach (var member in Running(members))
         {
             _ = Send(member.Id, SigKill);
+        }
+    }
+
+    private static bool HasMarker(int id, byte[] marker)
+    {
+        try
+        {
+            return File.ReadAllBytes($"/proc/{id}/environ").AsSpan().IndexOf(marker) >= 0;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The process has exited, or belongs to another user.
+            return false;
         }
     }
 

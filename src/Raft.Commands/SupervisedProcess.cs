@@ -6,7 +6,8 @@ namespace Raft.Commands;
 
 /// <summary>
 /// A child process that cannot outlive this process, together with its descendants. Termination signals are forwarded to it.
-/// On Unix, a watchdog shell sees end-of-file on its standard input if this process is killed, and then kills the child.
+/// On Unix, a watchdog shell sees end-of-file on its standard input if this process is killed, and then kills the child. On
+/// Linux, a descendant whose parent has exited is found by a marker in the environment that it has inherited.
 /// </summary>
 internal sealed class SupervisedProcess : IDisposable
 {
@@ -16,8 +17,6 @@ internal sealed class SupervisedProcess : IDisposable
 
     /// <summary>
     /// The watchdog's shell script. It suspends each process before listing its children, so that no new ones can be started.
-    /// If this process is killed before it has sent the child's id, the script finds the child by a marker in its
-    /// environment.
     /// </summary>
     private const string WatchdogScript = """
         trap '' HUP INT QUIT TERM
@@ -27,28 +26,32 @@ internal sealed class SupervisedProcess : IDisposable
             kill -KILL "$1"
         }
         echo ready
-        read -r guarded || guarded=$(grep -ls "$1" /proc/[0-9]*/environ | cut -d/ -f3)
+        guarded=
         while read -r line; do guarded=$line; done
         for process in $guarded; do end "$process" 2>/dev/null; done
+        for process in $(grep -ls "$1" /proc/[0-9]*/environ | cut -d/ -f3); do end "$process" 2>/dev/null; done
         """;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
+    private readonly string _marker = Guid.NewGuid().ToString("N");
     private readonly Process _process;
     private readonly ImmutableArray<PosixSignalRegistration> _signals;
 
     private Process? _watchdog;
     private bool _isStarted;
-    private ImmutableArray<ProcessTree.Member> _signalled = [];
+    private bool _isKilled;
+
+    // The descendants that have received a signal, or have outlived the child.
+    private ImmutableArray<ProcessTree.Member> _tracked = [];
 
     public SupervisedProcess(ProcessStartInfo start)
     {
         _process = new Process { StartInfo = start };
         _signals =
         [
-            // The terminal already delivers Ctrl-C to the child.
-            PosixSignalRegistration.Create(PosixSignal.SIGINT, static signal => signal.Cancel = true),
+            PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt),
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => ForwardSignal(signal, 1)),
             PosixSignalRegistration.Create(PosixSignal.SIGQUIT, signal => ForwardSignal(signal, 3)),
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => ForwardSignal(signal, 15)),
@@ -61,10 +64,10 @@ internal sealed class SupervisedProcess : IDisposable
     {
         lock (_lock)
         {
+            _process.StartInfo.Environment[MarkerVariable] = _marker;
             if (File.Exists(Shell))
             {
-                var marker = _process.StartInfo.Environment[MarkerVariable] = Guid.NewGuid().ToString("N");
-                _watchdog = Process.Start(new ProcessStartInfo(Shell, ["-c", WatchdogScript, "watcher", marker])
+                _watchdog = Process.Start(new ProcessStartInfo(Shell, ["-c", WatchdogScript, "watcher", _marker])
                 {
                     RedirectStandardInput = true,
                     RedirectStandardOutput = true,
@@ -80,12 +83,18 @@ internal sealed class SupervisedProcess : IDisposable
         }
     }
 
-    /// <summary>Waits until the child, and every descendant that received a forwarded signal, has exited.</summary>
+    /// <summary>Waits until the child and its descendants have exited.</summary>
+    /// <param name="onOutlived">Called with the ids of the descendants that outlive a child that has ended by itself.</param>
     /// <returns>The child's exit code.</returns>
-    public async Task<int> WaitForExitAsync()
+    public async Task<int> WaitForExitAsync(Action<IEnumerable<int>> onOutlived)
     {
         await _process.WaitForExitAsync(CancellationToken.None);
-        while (IsAnyStillRunning())
+        if (!WasSignalled() && FindRemaining() is [_, ..] remaining)
+        {
+            onOutlived(remaining.Select(static member => member.Id));
+        }
+
+        while (FindRemaining() is [_, ..])
         {
             await Task.Delay(PollInterval);
         }
@@ -96,8 +105,12 @@ internal sealed class SupervisedProcess : IDisposable
     /// <summary>Kills the child and its descendants immediately.</summary>
     public void Kill()
     {
-        _process.Kill(entireProcessTree: true);
-        ProcessTree.Kill(Signalled());
+        lock (_lock)
+        {
+            _isKilled = true;
+            _process.Kill(entireProcessTree: true);
+            ProcessTree.Kill([.. _tracked, .. ProcessTree.FindMarked(_marker)]);
+        }
     }
 
     public void Dispose()
@@ -112,24 +125,30 @@ internal sealed class SupervisedProcess : IDisposable
         _process.Dispose();
     }
 
-    private bool IsAnyStillRunning()
+    private ImmutableArray<ProcessTree.Member> FindRemaining()
     {
         lock (_lock)
         {
             // Drop processes that have exited, because their ids may be reused.
-            Track(ProcessTree.Running(_signalled));
-            return !_signalled.IsEmpty;
+            Track(ProcessTree.Running(_tracked) is { IsEmpty: false } running ? running : ProcessTree.FindMarked(_marker));
+            if (_isKilled)
+            {
+                // These were started while their parents were being killed.
+                ProcessTree.Kill(_tracked);
+            }
+
+            return _tracked;
         }
     }
 
     /// <summary>
-    /// Records the signalled processes and sends them to the watchdog. The signal may end the parent through which the
-    /// watchdog would otherwise find them.
+    /// Records processes and sends them to the watchdog. A signal may end the parent through which the watchdog would otherwise
+    /// find them.
     /// </summary>
-    private void Track(ImmutableArray<ProcessTree.Member> signalled)
+    private void Track(ImmutableArray<ProcessTree.Member> members)
     {
-        _signalled = signalled;
-        UpdateWatchdog(signalled.Select(static member => member.Id));
+        _tracked = members;
+        UpdateWatchdog(members.Select(static member => member.Id));
     }
 
     /// <summary>Sends process ids to the watchdog, which kills those in the last line that it received.</summary>
@@ -142,11 +161,24 @@ internal sealed class SupervisedProcess : IDisposable
         }
     }
 
-    private ImmutableArray<ProcessTree.Member> Signalled()
+    private bool WasSignalled()
     {
         lock (_lock)
         {
-            return _signalled;
+            return _isKilled || !_tracked.IsEmpty;
+        }
+    }
+
+    /// <summary>The terminal delivers Ctrl-C to the child, but a shell's background processes ignore it.</summary>
+    private void OnInterrupt(PosixSignalContext context)
+    {
+        context.Cancel = true;
+        lock (_lock)
+        {
+            if (_isStarted && _process.HasExited)
+            {
+                ForwardSignal(context, 15);
+            }
         }
     }
 
@@ -155,7 +187,7 @@ internal sealed class SupervisedProcess : IDisposable
         context.Cancel = true;
         lock (_lock)
         {
-            if (!_isStarted || _process.HasExited)
+            if (!_isStarted)
             {
                 return;
             }
@@ -166,7 +198,10 @@ internal sealed class SupervisedProcess : IDisposable
             }
             else
             {
-                ProcessTree.Signal(_process.Id, signal, members => Track([.. _signalled.Union(members)]));
+                var roots = ProcessTree.FindMarked(_marker).Select(static member => member.Id);
+                ProcessTree.Signal(
+                    _process.HasExited ? [.. roots] : [_process.Id, .. roots], signal,
+                    members => Track([.. _tracked.Union(members)]));
             }
         }
     }
