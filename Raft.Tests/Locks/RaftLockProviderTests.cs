@@ -154,6 +154,27 @@ public sealed class RaftLockProviderTests : CoordinationTest
         Assert.NotNull(await small.TryAcquireAsync());
     }
 
+    [Theory]
+    [InlineData(1_500, 2_500)]
+    [InlineData(2_500, 1_500)]
+    [InlineData(1_500, 15_000)]
+    [InlineData(15_000, 1_500)]
+    public async Task Sharded_semaphore_is_refused_while_it_is_held_with_another_size(int size, int otherSize)
+    {
+        await using var first = ClientOf(Connect(), "a");
+        await using var second = ClientOf(Connect(), "b");
+        var (here, there) = (new RaftLockProvider(first), new RaftLockProvider(second));
+        await using (await here.AcquireSemaphoreAsync("desks", size))
+        {
+            await Assert.ThrowsAsync<CoordinationException>(() => there.AcquireSemaphoreAsync("desks", otherSize).AsTask());
+            await using var sameSize = await there.TryAcquireSemaphoreAsync("desks", size);
+            Assert.NotNull(sameSize);
+        }
+
+        await using var afterRelease = await there.TryAcquireSemaphoreAsync("desks", otherSize);
+        Assert.NotNull(afterRelease);
+    }
+
     [Fact]
     public async Task Handle_that_is_garbage_collected_keeps_its_lock()
     {

@@ -11,6 +11,10 @@ namespace Raft.Locks;
 /// same <see cref="CoordinationLimits"/>, so all processes adapt in the same way, and locks that an older release could
 /// acquire keep their resource names.
 /// </summary>
+/// <remarks>
+/// The group refuses a second size only for one resource, and the first shards of two large sizes are equal. So the holder of a
+/// shard's permit also holds a <i>size marker</i>: a permit of a resource whose name contains the size.
+/// </remarks>
 internal sealed class RaftLock(CoordinationClient client, string name, int permits, bool isSemaphore)
     : IDistributedLock, IDistributedSemaphore
 {
@@ -62,7 +66,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     {
         var started = client.Time.GetTimestamp();
         var resource = name.Length > 0 ? name : HashedName();
-        var isSharded = false;
+        int? shardedBy = null;
         HeldResource? held;
         try
         {
@@ -70,7 +74,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
         }
         catch (CoordinationException failure) when (failure.Refusal?.MaxPermits is { } shardSize)
         {
-            isSharded = true;
+            shardedBy = shardSize;
             held = await AcquireShardedAsync(shardSize, Remaining, cancellationToken).ConfigureAwait(false);
         }
         catch (CoordinationException failure) when (failure.Refusal?.MaxNameLength is not null)
@@ -78,18 +82,16 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
             held = await client.AcquireAsync(HashedName(), Remaining(), permits, cancellationToken).ConfigureAwait(false);
         }
 
-        if (held is not null && isSemaphore)
+        if (held is null)
         {
-            await RequireOneSizeAsync(held, isSharded, Remaining, cancellationToken).ConfigureAwait(false);
-            if (!held.IsHeld)
-            {
-                await held.DisposeAsync().ConfigureAwait(false);
-                return await TryAcquireCoreAsync(timeout == Timeout.InfiniteTimeSpan ? timeout : Remaining(), cancellationToken)
-                    .ConfigureAwait(false);
-            }
+            return null;
         }
 
-        return held is null ? null : new RaftLockHandle(held);
+        return !isSemaphore
+            ? new RaftLockHandle(held)
+            : await RequireOneSizeAsync(held, shardedBy, Remaining, cancellationToken).ConfigureAwait(false)
+                ?? await TryAcquireCoreAsync(timeout == Timeout.InfiniteTimeSpan ? timeout : Remaining(), cancellationToken)
+                    .ConfigureAwait(false);
 
         TimeSpan Remaining() => timeout == Timeout.InfiniteTimeSpan
             ? TimeSpan.MaxValue
@@ -97,43 +99,78 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     }
 
     /// <summary>
-    /// Releases a permit if the semaphore is also held with a size on the other side of the limit, and so under other names. Each
-    /// side looks after it has acquired, so one of two that acquire together sees the other.
+    /// Releases a permit and throws if the semaphore is also held with another size, and so under other names. Each caller looks
+    /// after it has acquired, so one of two that acquire together sees the other.
     /// </summary>
-    private async Task RequireOneSizeAsync(
-        HeldResource held, bool isSharded, Func<TimeSpan> remaining, CancellationToken cancellationToken)
+    /// <returns>The permit's handle; null if the permit was lost meanwhile.</returns>
+    private async Task<RaftLockHandle?> RequireOneSizeAsync(
+        HeldResource held, int? shardSize, Func<TimeSpan> remaining, CancellationToken cancellationToken)
     {
+        var handle = new RaftLockHandle(held);
+        var isAccepted = false;
         try
         {
-            if (await IsHeldWithOtherSizeAsync(isSharded, remaining, cancellationToken).ConfigureAwait(false))
+            if (shardSize is { } size)
             {
-                var other = isSharded ? "smaller" : "larger";
-                throw new CoordinationException($"maxCount = {permits}: '{name}' has a {other} one, as long as anybody holds it");
+                // Each shard has its own marker, which its holders release first, so the marker has a free permit.
+                var marker = OwnMarkers() + held.Name[(held.Name.LastIndexOf('/') + 1)..];
+                handle.SizeMarker = await client.AcquireAsync(marker, remaining(), size, cancellationToken).ConfigureAwait(false);
+                if (handle.SizeMarker is null)
+                {
+                    return null;
+                }
             }
+
+            if (await IsHeldWithOtherSizeAsync(shardSize is not null, remaining, cancellationToken).ConfigureAwait(false))
+            {
+                throw new CoordinationException($"maxCount = {permits}: '{name}' has another one, as long as anybody holds it");
+            }
+
+            isAccepted = held.IsHeld;
+            return isAccepted ? handle : null;
         }
-        catch
+        finally
         {
-            await held.DisposeAsync().ConfigureAwait(false);
-            throw;
+            if (!isAccepted)
+            {
+                await handle.DisposeAsync().ConfigureAwait(false);
+            }
         }
     }
 
+    private string OwnMarkers() => $"{HashedName()}#{permits}/";
+
     private async Task<bool> IsHeldWithOtherSizeAsync(bool isSharded, Func<TimeSpan> remaining, CancellationToken token)
     {
-        var unsharded = name.Length > 0 && name.Length <= new CoordinationLimits().NameLength ? name : HashedName();
         while (true)
         {
             try
             {
                 return isSharded
-                    ? (await client.InspectAsync(unsharded, token).ConfigureAwait(false)).Holders.Count > 0
-                    : await client.IsAnyHeldAsync($"{HashedName()}/", token).ConfigureAwait(false);
+                    ? await IsHeldUnshardedAsync(token).ConfigureAwait(false)
+                        || await IsOtherMarkerHeldAsync(token).ConfigureAwait(false)
+                    : await client.FindHeldAsync($"{HashedName()}/", after: null, token).ConfigureAwait(false) is not null;
             }
             catch (RaftRequestException failure) when (!failure.IsPermanent && remaining() > TimeSpan.Zero)
             {
                 // The read has taken its whole timeout, and the caller waits out the outage.
             }
         }
+    }
+
+    private async Task<bool> IsHeldUnshardedAsync(CancellationToken token)
+    {
+        var resource = name.Length > 0 && name.Length <= new CoordinationLimits().NameLength ? name : HashedName();
+        return (await client.InspectAsync(resource, token).ConfigureAwait(false)).Holders.Count > 0;
+    }
+
+    /// <summary>Looks before and after the markers of this size, whose names end in digits.</summary>
+    private async Task<bool> IsOtherMarkerHeldAsync(CancellationToken token)
+    {
+        var (all, own) = ($"{HashedName()}#", OwnMarkers());
+        var first = await client.FindHeldAsync(all, after: null, token).ConfigureAwait(false);
+        return (first is not null && !first.StartsWith(own, StringComparison.Ordinal))
+            || await client.FindHeldAsync(all, after: $"{own}~", token).ConfigureAwait(false) is not null;
     }
 
     /// <summary>

@@ -27,15 +27,23 @@ public sealed class RaftLockHandle : IDistributedSynchronizationHandle
         }
     }
 
+    /// <summary>The permit that shows other callers the size of a sharded semaphore; null for any other.</summary>
+    internal HeldResource? SizeMarker { get; set; }
+
     /// <summary>Releases the lock, and blocks until the group has acknowledged the release or the lock has expired.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
     /// <summary>
     /// Releases the lock, and completes when the group has acknowledged the release or the lock has expired.
     /// </summary>
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _isDisposed = true;
-        return _held.DisposeAsync();
+        if (SizeMarker is { } marker)
+        {
+            await marker.DisposeAsync().ConfigureAwait(false);
+        }
+
+        await _held.DisposeAsync().ConfigureAwait(false);
     }
 }

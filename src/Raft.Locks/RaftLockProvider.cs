@@ -19,8 +19,7 @@ public sealed class RaftLockProvider(CoordinationClient client) : IDistributedLo
     /// <param name="name">The semaphore's name, with the same rules as for <see cref="CreateLock"/>.</param>
     /// <param name="maxCount">
     /// The number of permits: at least 1. Another number is refused while anybody holds the semaphore. Above 1,000, the
-    /// permits are sharded over several resources, waiters are no longer served in FIFO order, and callers with two such
-    /// numbers may together hold the larger one.
+    /// permits are sharded over several resources, and waiters are no longer served in FIFO order.
     /// </param>
     /// <exception cref="ArgumentNullException">The name is null.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The count is below 1.</exception>

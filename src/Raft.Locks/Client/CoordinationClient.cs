@@ -211,11 +211,11 @@ public sealed class CoordinationClient : IAsyncDisposable
         static ulong HashOf(string id) => Capabilities.Hash(Encoding.UTF8.GetBytes(id));
     }
 
-    /// <summary>Returns whether anybody holds a resource whose name begins with a prefix.</summary>
-    internal async Task<bool> IsAnyHeldAsync(string prefix, CancellationToken cancellationToken)
+    /// <summary>Returns the first held name that has a prefix and follows another name; null if there is none.</summary>
+    internal async Task<string?> FindHeldAsync(string prefix, string? after, CancellationToken cancellationToken)
     {
-        var (page, _) = await _group.ReadAsync(new ListResources(prefix, Limit: 0), cancellationToken).ConfigureAwait(false);
-        return JsonSerializer.Deserialize(page.Span, CoordinationJson.Default.ResourcePage)!.HasMore;
+        var (page, _) = await _group.ReadAsync(new ListResources(prefix, 1, after), cancellationToken).ConfigureAwait(false);
+        return JsonSerializer.Deserialize(page.Span, CoordinationJson.Default.ResourcePage)!.Resources.SingleOrDefault()?.Name;
     }
 
     internal async Task SendAsync(Proclaim command, CancellationToken cancellationToken)
