@@ -209,7 +209,7 @@ public sealed class RaftBuilderTests : IDisposable
         var settings = new CoordinationSettings { TimeToLive = TimeSpan.FromMinutes(5) };
         using (var host = Start())
         {
-            var held = await host.Services.GetRequiredService<CoordinationClient>().AcquireAsync("door", Timeout);
+            var held = await host.Services.GetRequiredService<CoordinationClient>().AcquireAsync("file", Timeout);
             var wasHeldToTheEnd = false;
             host.Services.GetRequiredService<ActorSystem>().RegisterOnTermination(() => wasHeldToTheEnd = held!.IsHeld);
             await host.Services.GetRequiredService<HostedRuntime>().StoppedAsync(new CancellationToken(hasTimedOut));
@@ -217,7 +217,7 @@ public sealed class RaftBuilderTests : IDisposable
         }
 
         using var next = Start();
-        Assert.Equal(hasTimedOut, await next.Services.GetRequiredService<CoordinationClient>().AcquireAsync("door") is null);
+        Assert.Equal(hasTimedOut, await next.Services.GetRequiredService<CoordinationClient>().AcquireAsync("file") is null);
 
         IHost Start()
         {
@@ -287,7 +287,7 @@ public sealed class RaftBuilderTests : IDisposable
                 raft => raft.AddLocks(settings: settings), Environments.Development, $"Storage:Directory={_directory.Path}");
             await host.StartAsync();
 
-            Assert.Equal(isFree, await host.Services.GetRequiredService<CoordinationClient>().AcquireAsync("door") is not null);
+            Assert.Equal(isFree, await host.Services.GetRequiredService<CoordinationClient>().AcquireAsync("file") is not null);
         }
     }
 

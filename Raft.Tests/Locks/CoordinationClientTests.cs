@@ -33,7 +33,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         await using var client = ClientOf(Connect(), "a");
         foreach (var number in Enumerable.Range(1, 1000))
         {
-            Assert.NotNull(await client.AcquireAsync($"door {number}"));
+            Assert.NotNull(await client.AcquireAsync($"file {number}"));
         }
 
         var before = Commands;

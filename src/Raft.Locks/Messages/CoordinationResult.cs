@@ -34,6 +34,7 @@ internal sealed record Done : CoordinationResult;
 /// </param>
 internal sealed record Granted(long Token) : CoordinationResult;
 
+// COMPAT(0.4.0): only its clients read NextExpiry.
 /// <summary>The claim is in the wait queue.</summary>
 /// <param name="Ahead">The number of claims ahead of it.</param>
 /// <param name="NextExpiry">The milliseconds of log time until the first holder expires, unless it is renewed.</param>

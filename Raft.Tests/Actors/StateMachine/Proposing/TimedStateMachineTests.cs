@@ -51,14 +51,14 @@ public sealed class TimedStateMachineTests
     {
         var group = new RaftTestGroup(3, static () => new Coordinator());
         group.Apply(CoordinationJson.Write(new Enter("dead", 5_000)));
-        group.Apply(CoordinationJson.Write(new Acquire("door", "dead", 1)));
+        group.Apply(CoordinationJson.Write(new Acquire("file", "dead", 1)));
         Assert.Single(Holders());
         group.Advance(TimeSpan.FromSeconds(6));
         Assert.Empty(Holders());
 
         IReadOnlyList<Holder> Holders()
         {
-            var response = group.Read((ReadOnlyMemory<byte>)CoordinationJson.Write(new Inspect("door")));
+            var response = group.Read((ReadOnlyMemory<byte>)CoordinationJson.Write(new Inspect("file")));
             return CoordinationJson.ReadResource(response is byte[] bytes ? bytes : ((ReadOnlyMemory<byte>)response!).Span)
                 .Holders;
         }
