@@ -31,12 +31,13 @@ public sealed class DeterminismTests
     public void Seed_whose_hash_differs_from_the_recorded_one_is_reported()
     {
         var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
-        var tampered = recorded.Take(2)
-            .Select(static seed => KeyValuePair.Create(seed.Key, seed.Key == 2 ? ~seed.Value : seed.Value));
+        var seeds = HashesCommand.RecordedSeeds.Take(2).ToList();
+        var actual = recorded[seeds[1]];
+        recorded[seeds[1]] = ~actual;
 
         Assert.Equal(
-            $"seed 2: {recorded[2]:x16}, recorded {~recorded[2]:x16}",
-            Assert.Single(HashesCommand.Differences(tampered, parallel: 1)));
+            $"consensus 2: {actual:x16}, recorded {~actual:x16}",
+            Assert.Single(HashesCommand.Differences(seeds, recorded, parallel: 1)));
     }
 
     [Fact]

@@ -119,8 +119,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
         AssertNoViolation([.. broken]);
         var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
-        Assert.Equal(200, recorded.Count);
-        Assert.DoesNotContain(seeds, seed => hashes[seed] != recorded[seed]);
+        Assert.Equal(HashesCommand.RecordedSeeds, recorded.Keys);
+        Assert.DoesNotContain(seeds, seed => hashes[seed] != recorded[new TracedSeed(SimulationKind.Consensus, seed)]);
     }
 
     private void AssertNoViolation(params IReadOnlyList<SimulationResult> results)

@@ -39,10 +39,9 @@ catch (UsageException exception)
               --luck N (keeps the faults and redraws all other random choices)
           scenario [FILE...] [--trace]
               runs scenario files (default: all of Scenarios/); exits with 1 if one fails
-          hashes FROM N
-              prints the trace hashes of N seeds, for comparison with those of another process
-          hashes --check [--parallel P]
-              runs the seeds in Traces/hashes.txt; exits with 1 if a hash differs from that file
+          hashes [--check] [--kind KIND] [--seeds N] [--parallel P]
+              prints the trace hashes of the seeds in Traces/hashes.txt, or of the first N of each kind;
+              with --check, exits with 1 if a hash differs from that file
           mutations [--kind KIND] [--seeds N] [--only TEXT,TEXT] [--parallel P] [--record]
               injects bugs into a copy of the library, one at a time; tries the seed or scenario in Traces/detectors.txt,
               then N seeds (default: 2000); --record updates that file;

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using Raft.Simulation.Seeds;
@@ -12,48 +11,54 @@ namespace Raft.Simulation.Commands;
 /// </remarks>
 internal static class HashesCommand
 {
+    // A product seed costs as much as twenty of the others.
+    private static readonly (SimulationKind Kind, int Count)[] Counts =
+    [
+        (SimulationKind.Consensus, 200), (SimulationKind.Durable, 40), (SimulationKind.Product, 24), (SimulationKind.Storage, 20),
+    ];
+
     /// <summary>The path of the recorded hashes. The file has one line per seed, in this command's output format.</summary>
     public static string RecordFile => Path.Combine(AppContext.BaseDirectory, "Traces", "hashes.txt");
+
+    /// <summary>The seeds whose hashes are recorded.</summary>
+    public static IEnumerable<TracedSeed> RecordedSeeds => Counts.SelectMany(
+        static kind => SeedThreads.From(1).Take(kind.Count).Select(seed => new TracedSeed(kind.Kind, seed)));
 
     /// <summary>Runs the command.</summary>
     /// <returns>0, or 1 if a seed fails, or its hash differs from its recorded hash.</returns>
     public static int Run(string[] args)
     {
-        var arguments = new Arguments(args, "--check!", "--parallel");
-        if (arguments.Has("--check"))
+        var arguments = new Arguments(args, "--check!", "--kind", "--seeds", "--parallel");
+        var parallel = arguments.Number("--parallel") ?? Environment.ProcessorCount;
+        if (arguments.Values.Count > 0)
         {
-            var parallel = arguments.Number("--parallel") ?? Environment.ProcessorCount;
-            if (arguments.Values.Count > 0)
-            {
-                throw new UsageException("hashes --check takes no seeds: it runs the recorded ones");
-            }
-
-            return parallel is >= 1 and <= 1000
-                ? Check((int)parallel)
-                : throw new UsageException($"invalid value '{parallel}' for --parallel; use 1 to 1000 threads");
+            throw new UsageException("hashes takes no seeds: it runs the recorded ones");
         }
 
-        if (arguments.Values.Count != 2)
+        if (parallel is < 1 or > 1000)
         {
-            throw new UsageException("hashes needs a first seed and a number of seeds, or --check");
+            throw new UsageException($"invalid value '{parallel}' for --parallel; use 1 to 1000 threads");
         }
 
-        return Print(arguments.Seed(0), arguments.Seed(1));
+        var kind = CaseArguments.KindOf(arguments);
+        var last = (ulong)(arguments.Number("--seeds") ?? long.MaxValue);
+        var seeds = RecordedSeeds.Where(seed => (kind is null || seed.Kind == kind) && seed.Number <= last).ToList();
+        return arguments.Has("--check") ? Check(seeds, (int)parallel) : Print(seeds, (int)parallel);
     }
 
     /// <summary>Reads the recorded hashes.</summary>
-    /// <returns>The recorded hashes, by seed.</returns>
     /// <exception cref="FormatException">A line is malformed or repeats a seed; the message quotes the line.</exception>
-    public static SortedDictionary<ulong, ulong> ReadRecord(string file)
+    public static Dictionary<TracedSeed, ulong> ReadRecord(string file)
     {
-        var recorded = new SortedDictionary<ulong, ulong>();
+        var recorded = new Dictionary<TracedSeed, ulong>();
         foreach (var line in File.ReadLines(file))
         {
             var parts = line.Split(' ');
-            if (parts.Length != 2
-                || !ulong.TryParse(parts[0], CultureInfo.InvariantCulture, out var seed)
-                || !ulong.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var hash)
-                || !recorded.TryAdd(seed, hash))
+            if (parts.Length != 3
+                || !Enum.TryParse<SimulationKind>(parts[0], ignoreCase: true, out var kind)
+                || !ulong.TryParse(parts[1], CultureInfo.InvariantCulture, out var seed)
+                || !ulong.TryParse(parts[2], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var hash)
+                || !recorded.TryAdd(new TracedSeed(kind, seed), hash))
             {
                 throw new FormatException(
                     $"'{line}' in {file} is malformed or repeats a seed; regenerate the file (docs/internals/simulation.md)");
@@ -63,41 +68,48 @@ internal static class HashesCommand
         return recorded;
     }
 
-    /// <summary>Reruns recorded seeds and compares their hashes.</summary>
-    /// <returns>One line for each seed whose hash differs from the recorded one, in seed order.</returns>
-    public static IReadOnlyList<string> Differences(IEnumerable<KeyValuePair<ulong, ulong>> recorded, int parallel)
+    /// <summary>Reruns seeds and compares their hashes.</summary>
+    /// <returns>One line for each seed whose hash differs from the recorded one, in the order of the seeds.</returns>
+    public static IReadOnlyList<string> Differences(
+        IReadOnlyList<TracedSeed> seeds, IReadOnlyDictionary<TracedSeed, ulong> recorded, int parallel) =>
+    [
+        .. seeds.Zip(RunAll(seeds, parallel), (seed, result) => (seed, result.Hash, Recorded: recorded.GetValueOrDefault(seed)))
+            .Where(static run => run.Hash != run.Recorded)
+            .Select(static run => $"{run.seed}: {run.Hash:x16}, recorded {run.Recorded:x16}"),
+    ];
+
+    private static SimulationResult[] RunAll(IReadOnlyList<TracedSeed> seeds, int parallel)
     {
-        var cases = recorded.ToArray();
-        var found = new ConcurrentDictionary<ulong, ulong>();
-        SeedThreads.Run(parallel, cases.Select(static seed => seed.Key), seed => found[seed] = Seeds.Simulation.Run(seed).Hash);
-        return [.. cases
-            .Where(seed => found[seed.Key] != seed.Value)
-            .Select(seed => $"seed {seed.Key}: {found[seed.Key]:x16}, recorded {seed.Value:x16}")];
+        var results = new SimulationResult[seeds.Count];
+        SeedThreads.Run(parallel, SeedThreads.From(0).Take(seeds.Count), position =>
+        {
+            var (kind, number) = seeds[(int)position];
+            results[position] = RunCommand.RunOne(number, new SimulationOptions { Kind = kind });
+        });
+        return results;
     }
 
-    private static int Print(ulong first, ulong count)
+    private static int Print(List<TracedSeed> seeds, int parallel)
     {
-        for (var i = 0UL; i < count; i++)
+        foreach (var (seed, result) in seeds.Zip(RunAll(seeds, parallel)))
         {
             // Once a failing run is recorded, its hash would match, and --check would pass.
-            var result = Seeds.Simulation.Run(first + i);
             if (result.Violations is [var violation, ..])
             {
-                Console.Error.WriteLine($"seed {result.Seed} fails, so fix that before you record it: {violation}");
+                Console.Error.WriteLine($"{seed} fails, so fix that before you record it: {violation}");
                 return 1;
             }
 
-            Console.WriteLine($"{result.Seed} {result.Hash:x16}");
+            Console.WriteLine($"{seed} {result.Hash:x16}");
         }
 
         return 0;
     }
 
-    private static int Check(int parallel)
+    private static int Check(List<TracedSeed> seeds, int parallel)
     {
-        var recorded = ReadRecord(RecordFile);
         var clock = Stopwatch.StartNew();
-        var differences = Differences(recorded, parallel);
+        var differences = Differences(seeds, ReadRecord(RecordFile), parallel);
         foreach (var difference in differences)
         {
             Console.WriteLine(difference);
@@ -105,7 +117,13 @@ internal static class HashesCommand
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{recorded.Count} seeds, {differences.Count} differ from the recorded hashes, {clock.Elapsed.TotalSeconds:0} s"));
+            $"{seeds.Count} seeds, {differences.Count} differ from the recorded hashes, {clock.Elapsed.TotalSeconds:0} s"));
         return differences.Count > 0 ? 1 : 0;
     }
+}
+
+/// <summary>A seed of one kind, whose trace has a recorded hash.</summary>
+internal readonly record struct TracedSeed(SimulationKind Kind, ulong Number)
+{
+    public override string ToString() => $"{Kind.ToString().ToLowerInvariant()} {Number}";
 }
