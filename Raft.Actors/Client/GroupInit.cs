@@ -1,5 +1,5 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Phases;
+using Raft.Actors.Node.Services.Restore;
 
 namespace Raft.Actors.Client;
 

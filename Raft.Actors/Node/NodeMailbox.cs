@@ -3,7 +3,7 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Protocol.Payloads;
 
 namespace Raft.Actors.Node;

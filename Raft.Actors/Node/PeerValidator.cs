@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
+using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node;

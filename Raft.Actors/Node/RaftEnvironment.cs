@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Node.Consensus.Elections;
+using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -43,10 +45,10 @@ internal sealed record RaftEnvironment(
     public bool ListensBeforeBootstrap { get; init; }
 
     /// <summary>Decides whether a new group waits for an operator.</summary>
-    public Phases.InitRule Init { get; init; } = Phases.InitRule.Automatic;
+    public InitRule Init { get; init; } = InitRule.Automatic;
 
     /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>
-    public Elections.ElectionRateLimiter? Elections { get; init; }
+    public ElectionRateLimiter? Elections { get; init; }
 
     /// <summary>
     /// Creates the directory for an on-disk state and returns its path. Only durable state machines need one.

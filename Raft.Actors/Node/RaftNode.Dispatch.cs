@@ -1,10 +1,10 @@
 using Akka.Persistence;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Archiving;
-using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.Consensus.Follower;
+using Raft.Actors.Node.Consensus.Snapshots;
+using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Snapshotting;
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Services.Archive;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Scrubbing;

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Elections;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Storage.Log;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;

@@ -1,5 +1,5 @@
-using Raft.Actors.Node.Archiving;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Services.Archive;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Files;
 

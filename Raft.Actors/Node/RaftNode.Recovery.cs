@@ -1,5 +1,6 @@
 using Akka.Event;
 using Akka.Persistence;
+using Raft.Actors.Node.Consensus;
 
 namespace Raft.Actors.Node;
 

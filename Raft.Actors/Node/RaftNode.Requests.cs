@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Phases;
+using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node;

@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.Consensus.Follower;
 using Raft.Actors.Node.Output;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;

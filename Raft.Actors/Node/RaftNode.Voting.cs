@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Akka.Event;
-using Raft.Actors.Node.Elections;
+using Raft.Actors.Node.Consensus.Elections;
 
 namespace Raft.Actors.Node;
 

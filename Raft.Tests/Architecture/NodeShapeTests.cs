@@ -36,7 +36,8 @@ public sealed class NodeShapeTests
 
     [Fact]
     public void Node_state_has_no_fields_of_Akka_types() => Assert.DoesNotContain(
-        FieldsOf("Raft.Actors.Node.State"), static field => $"{field.FieldType}".Contains("Akka", StringComparison.Ordinal));
+        FieldsOf("Raft.Actors.Node.Consensus.State"),
+        static field => $"{field.FieldType}".Contains("Akka", StringComparison.Ordinal));
 
     /// <summary>
     /// A component of <c>RaftNode</c> that holds the node or a callback could re-enter its caller. Follow-up actions belong

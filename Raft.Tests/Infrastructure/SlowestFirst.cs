@@ -8,7 +8,7 @@ public sealed class SlowestFirst : ITestCollectionOrderer
     private static readonly string[] Slowest =
     [
         nameof(Persistence.Migration.SqlImportTests), nameof(Simulation.ScenarioFileTests),
-        nameof(Actors.StateMachine.Verifying.ErasureTests), nameof(Actors.Node.Applying.PaceTests),
+        nameof(Actors.StateMachine.Verifying.ErasureTests), nameof(Actors.Node.Services.Health.PaceTests),
         nameof(Actors.Client.ClientInClusterTests),
     ];
 

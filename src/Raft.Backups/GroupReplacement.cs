@@ -1,5 +1,5 @@
 using Raft.Actors.Client;
-using Raft.Actors.Node.Phases;
+using Raft.Actors.Node.Services.Restore;
 
 namespace Raft.Backups;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Phases;
+using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Snapshots;

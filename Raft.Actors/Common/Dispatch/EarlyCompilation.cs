@@ -26,7 +26,8 @@ internal static class EarlyCompilation
 
     internal static readonly string[] LeaderNamespaces =
     [
-        "Raft.Actors.Node.Elections", "Raft.Actors.Node.Leader", "Raft.Actors.Replication",
+        "Raft.Actors.Node.Consensus.Elections", "Raft.Actors.Node.Consensus.Leader", "Raft.Actors.Node.Consensus.Proposals",
+        "Raft.Actors.Node.Services", "Raft.Actors.Replication",
         "Raft.Actors.StateMachine.Proposing", "Raft.Tables.Serving", "Raft.Tables.Transactions",
         "Raft.Tables.Tables", "Raft.Tables.Timers", "Raft.Tables.Outbox",
     ];

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Akka.Event;
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Consensus.State;
 
 namespace Raft.Actors.Node.Output;
 

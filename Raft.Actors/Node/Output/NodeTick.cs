@@ -1,3 +1,5 @@
+using Raft.Actors.Node.Consensus.Leader;
+
 namespace Raft.Actors.Node.Output;
 
 /// <summary>The timer ticks and other messages that the node sends to itself.</summary>

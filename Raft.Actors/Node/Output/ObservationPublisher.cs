@@ -1,4 +1,4 @@
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Consensus.State;
 
 namespace Raft.Actors.Node.Output;
 

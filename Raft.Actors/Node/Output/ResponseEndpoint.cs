@@ -1,5 +1,5 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Consensus.State;
 
 namespace Raft.Actors.Node.Output;
 

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Membership;
+using Raft.Actors.Node.Consensus.Membership;
 
 namespace Raft.Actors.Node.Supervision;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Microsoft.Extensions.Logging.Abstractions;
-using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Hosting;
 using Raft.Tests.Backups.Archiving;

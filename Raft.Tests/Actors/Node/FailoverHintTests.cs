@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Node.Elections;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node;

@@ -1,10 +1,13 @@
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Node.Applying;
-using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Consensus.Applying;
+using Raft.Actors.Node.Consensus.Membership;
+using Raft.Actors.Node.Consensus.Snapshots;
+using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.OwnHealth;
-using Raft.Actors.Node.Snapshotting;
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Services.Faults;
+using Raft.Actors.Node.Services.Health;
+using Raft.Actors.Node.Services.Integrity;
+using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica.Messages;
 using static Raft.Tests.Infrastructure.LogBuilder;

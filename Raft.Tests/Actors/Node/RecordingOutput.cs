@@ -1,6 +1,6 @@
 using Akka.Event;
+using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.State;
 
 namespace Raft.Tests.Actors.Node;
 

@@ -1,7 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.StateMachine.Replica.Workers;
 using Raft.Actors.Storage.Restore;
-using Raft.Tests.Actors.Node.Snapshotting;
+using Raft.Tests.Actors.Node.Consensus.Snapshots;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine;

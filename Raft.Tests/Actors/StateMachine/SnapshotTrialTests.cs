@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Node;
 using Raft.Actors.Storage.Restore;
-using Raft.Tests.Actors.Node.Snapshotting;
+using Raft.Tests.Actors.Node.Consensus.Snapshots;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine;

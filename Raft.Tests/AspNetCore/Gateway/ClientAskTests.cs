@@ -1,5 +1,5 @@
 using System.Net;
-using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Consensus.Proposals;
 using Raft.AspNetCore.Gateway;
 
 namespace Raft.Tests.AspNetCore.Gateway;

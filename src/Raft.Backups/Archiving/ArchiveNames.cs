@@ -62,7 +62,7 @@ internal readonly record struct Moment(long Index, long UnixMilliseconds)
 /// <param name="Time">Its <see cref="Moment.UnixMilliseconds"/>.</param>
 /// <param name="LogTime">Its <see cref="Command.LogTime"/>, by which the base ages.</param>
 /// <param name="Retention">The retention that its writer had. A copy of the cluster with a shorter one must keep to it.</param>
-/// <param name="Build">The writer's <see cref="Actors.Node.Archiving.AppliedEntries.Build"/>.</param>
+/// <param name="Build">The writer's <see cref="Actors.Node.Services.Archive.AppliedEntries.Build"/>.</param>
 internal sealed record StoredBase(LogPosition Last, long Time, long LogTime, long Retention, long Build)
 {
     private const string Extension = ".base";

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Node.Archiving;
+using Raft.Actors.Node.Services.Archive;
 using Raft.Actors.StateMachine.Exporting;
 using Raft.Actors.Storage.Restore;
 

@@ -1,8 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Archiving;
-using Raft.Actors.Node.Phases;
+using Raft.Actors.Node.Services.Archive;
+using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Backups.Archiving;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Raft.Actors.Node.Archiving;
+using Raft.Actors.Node.Services.Archive;
 using Raft.Actors.Protocol.Primitives;
 using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Log;

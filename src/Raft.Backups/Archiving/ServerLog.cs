@@ -1,5 +1,5 @@
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Archiving;
+using Raft.Actors.Node.Services.Archive;
 
 namespace Raft.Backups.Archiving;
 

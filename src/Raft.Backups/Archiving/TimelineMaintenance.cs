@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Archiving;
+using Raft.Actors.Node.Services.Archive;
 
 namespace Raft.Backups.Archiving;
 

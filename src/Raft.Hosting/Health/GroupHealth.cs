@@ -1,5 +1,5 @@
 using Raft.Actors.Common.Logging;
-using Raft.Actors.Node.Phases;
+using Raft.Actors.Node.Services.Restore;
 
 namespace Raft.Hosting.Health;
 

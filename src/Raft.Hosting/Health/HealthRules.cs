@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Phases;
+using Raft.Actors.Node.Services.Restore;
 
 namespace Raft.Hosting.Health;
 

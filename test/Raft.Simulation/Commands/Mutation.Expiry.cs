@@ -5,7 +5,7 @@ internal sealed partial record Mutation
 {
     private const string KeyStore = "KeyValueStateMachine.cs";
     private const string KeyClock = "KeyClock.cs";
-    private const string ClockRecorder = "Node/Leader/Tracking/ClockRecorder.cs";
+    private const string ClockRecorder = "Node/Services/Clocks/ClockRecorder.cs";
 
     private static IEnumerable<Mutation> Expiry =>
     [
@@ -40,7 +40,7 @@ internal sealed partial record Mutation
             "header[36..], outages)", "header[36..], outages / 2)"),
         ForExpiry("a conditional write ends the expiry", KeyStore,
             "isUnstated && _keys.Expiry.Count > 0", "isUnstated && _keys.Expiry.Count < 0"),
-        ForProduct("expiry: the leader's own clock decides", "Node/Leader/Tracking/ClockComparison.cs",
+        ForProduct("expiry: the leader's own clock decides", "Node/Services/Clocks/ClockComparison.cs",
             "new((long)Math.Floor(found.Lowest), (long)Math.Ceiling(found.Highest))",
             "new((long)found.Own, (long)found.Own)") with { Needs = "dictionary,clock step" },
         ForProduct("expiry: the clocks are recorded below their level", ClockRecorder,

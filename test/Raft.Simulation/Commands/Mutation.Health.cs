@@ -8,12 +8,14 @@ internal sealed partial record Mutation
 
     private static IEnumerable<Mutation> SlowServers =>
     [
-        new("slow disks: an election does not wait for writes", "Node/Elections/Campaign.cs", AwaitedWrite, UnextendedTimeout),
-        ForProduct("slow disks: a cluster's elections do not wait for writes", "Node/Elections/Campaign.cs",
+        new("slow disks: an election does not wait for writes", "Node/Consensus/Elections/Campaign.cs",
             AwaitedWrite, UnextendedTimeout),
-        new("slow disks: failed elections do not back off", "Node/Elections/Campaign.cs", "failedElections > 0", "false"),
-        ForProduct("slow disks: not reported", "Node/NodeStatusReporter.cs", "health.SlowDiskReason ?? ", string.Empty),
-        ForProduct("slow disks: a slow leader stays", "Node/Leader/LeadershipTransfers/LeadershipTransferInitiator.cs",
+        ForProduct("slow disks: a cluster's elections do not wait for writes", "Node/Consensus/Elections/Campaign.cs",
+            AwaitedWrite, UnextendedTimeout),
+        new("slow disks: failed elections do not back off", "Node/Consensus/Elections/Campaign.cs", "failedElections > 0",
+            "false"),
+        ForProduct("slow disks: not reported", "Node/Services/NodeStatusReporter.cs", "health.SlowDiskReason ?? ", string.Empty),
+        ForProduct("slow disks: a slow leader stays", "Node/Consensus/Leader/LeadershipTransferInitiator.cs",
             "TransferToFasterIfDue();", string.Empty),
     ];
 
@@ -26,7 +28,7 @@ internal sealed partial record Mutation
         ForVerdict("one end of a link", " && Reaches(voter, candidate)", string.Empty),
         ForVerdict("unconfirmed links", ".Concat(status.UnconfirmedPeers)", string.Empty),
         ForVerdict("that no server responds", "return IsSilent;", "return false;"),
-        ForProduct("verdict input: a follower does not report its links", "Node/NodeStatusReporter.cs",
+        ForProduct("verdict input: a follower does not report its links", "Node/Services/NodeStatusReporter.cs",
             "UnreachablePeers = unreachable", "UnreachablePeers = []"),
     ];
 

@@ -3,7 +3,7 @@ namespace Raft.Simulation.Commands;
 /// <summary>The bugs in upgrades of the library.</summary>
 internal sealed partial record Mutation
 {
-    private const string LevelChangesFile = "Node/Leader/LevelChanges.cs";
+    private const string LevelChangesFile = "Node/Services/Releases/LevelChanges.cs";
 
     private static IEnumerable<Mutation> Levels =>
     [
@@ -13,11 +13,11 @@ internal sealed partial record Mutation
             "WrittenAt(Level)", "WrittenAt(GroupLevel.Newest)", "durable"),
         ForLevel("a command writes the newer state too early", "StateMachine/Applying/EntryApplier.cs",
             "Level = state.Level,", "Level = replica.SupportedLevel,", "ledger"),
-        ForLevel("it rises once all members support it", "Node/Leader/LeaderRole.Components.cs",
+        ForLevel("it rises once all members support it", "Node/Consensus/Leader/LeaderRole.Components.cs",
             "Followers.ReleaseExpiredRemovals();", "Followers.ReleaseExpiredRemovals(); Levels.Finish();"),
         ForLevel("it rises although a member lacks it", LevelChangesFile,
             "SupportedBy(server.Id) < level", "SupportedBy(server.Id) < 0"),
-        ForLevel("a new group ignores the level of a voter", "Node/Identity/GroupBootstrapper.cs",
+        ForLevel("a new group ignores the level of a voter", "Node/Consensus/Membership/GroupBootstrapper.cs",
             "Math.Clamp(response.SupportedLevel,", "Math.Clamp(state.SupportedLevel,"),
         ForLevel("a new command is appended below it", LevelChangesFile,
             "Level < state.SupportedLevel &&", "Level < 0 &&", "ledger"),
@@ -27,7 +27,7 @@ internal sealed partial record Mutation
         ForLevel("a snapshot loses it", "StateMachine/Loading/StateLoader.cs",
             "state.SetLevel(content.Configuration.Level);", "", "ledger"),
         ForLevel("a state on disk loses it", "StateMachine/Replica/AppliedState.cs", "Level = bookmark.Level;", "", "durable"),
-        ForLevel("the previous release applies entries above it", "Node/Applying/VersionSupport.cs",
+        ForLevel("the previous release applies entries above it", "Node/Services/Releases/VersionSupport.cs",
             "configuration.Level <= state.SupportedLevel;", "configuration.Level > 0;", "ledger"),
     ];
 

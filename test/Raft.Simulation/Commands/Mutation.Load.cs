@@ -15,28 +15,28 @@ internal sealed partial record Mutation
             "BecomeInactive(WithoutFiles);", "BecomeFollower(default);"),
         ForProduct("lost files: the archiver is not served", WithoutFiles,
             "_archive.OnRead(read, staleness: TimeSpan.Zero, clockOffset: null);", "_ = read;"),
-        ForProduct("overload: the leader sheds nothing", "Node/Leader/Proposals/AdmissionController.cs",
+        ForProduct("overload: the leader sheds nothing", "Node/Consensus/Leader/AdmissionController.cs",
             "!isTimed && Shedder.GetRefusal(proposal)", "isTimed && Shedder.GetRefusal(proposal)")
             with { Needs = "ledger" },
-        ForProduct("overload: the status does not say so", "Node/NodeStatusReporter.cs",
+        ForProduct("overload: the status does not say so", "Node/Services/NodeStatusReporter.cs",
             "leader?.Admission.Shedder.Problem", "null")
             with { Needs = "ledger" },
     ];
 
     private static IEnumerable<Mutation> Overlooked =>
     [
-        new("overlooked: a snapshot keeps the discarded log's configurations", "Node/State/NodeState.cs",
+        new("overlooked: a snapshot keeps the discarded log's configurations", "Node/Consensus/State/NodeState.cs",
             "discardsLog: true", "discardsLog: false"),
         new("overlooked: a late TimeoutNow starts an election", "Node/RaftNode.Follower.cs",
             "if (isFromOwnLeader && _state.IsVoter", "if (_state.IsVoter"),
-        new("overlooked: a bootstrap gives up on a silent member", "Node/Identity/GroupBootstrapper.cs",
+        new("overlooked: a bootstrap gives up on a silent member", "Node/Consensus/Membership/GroupBootstrapper.cs",
             "_planned.Voters.All(_votes.ContainsKey);",
             "(_planned.Voters.All(_votes.ContainsKey) || state.Now - _startedAt > TimeSpan.FromMinutes(2));"),
         ForProduct("overlooked: a replica that is down loses its side of a dispute", "StateMachine/Verifying/CheckRules.cs",
             "if (Unresolved?.Find(check.ServerId, check.Journal) is { Outcome: ReplicaOutcome.Differs })", "if (Index < 0)")
             with { Needs = "ledger,divergence" },
         ForProduct("overlooked: a skip waits for a voter whose snapshot is withheld",
-            "Node/Leader/Administration/SkipRequests.cs", " && !follower.IsSnapshotWithheld;", ";")
+            "Node/Services/Faults/SkipRequests.cs", " && !follower.IsSnapshotWithheld;", ";")
             with { Needs = "divergence,skip" },
         ForProduct("overlooked: a recovery with a slow clock repeats revisions", "Api/StateMachines/Epoch.cs",
             "return lastKnown + BlindJump + (clock % BlindJump);", "return lastKnown + 1;")

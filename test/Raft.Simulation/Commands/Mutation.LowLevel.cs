@@ -10,7 +10,7 @@ internal sealed partial record Mutation
     [
         ForProduct("low level: files without a bookmark are an empty state", DurableState, "bookmark.IsEmpty && !isNew", "false")
             with { Needs = "durable,lost bookmark" },
-        ForProduct("low level: a recovery ignores a state that is ahead of its log", "Node/Snapshotting/StateAdoption.cs",
+        ForProduct("low level: a recovery ignores a state that is ahead of its log", "Node/Consensus/Snapshots/StateAdoption.cs",
             "opened.Index > state.CommitIndex", "false") with { Needs = "durable,recover,races" },
         ForProduct("low level: a state is not reopened after a failed restore", "StateMachine/Loading/StateFetcher.cs",
             "durable.ReopenIfRestoreFailed();", "") with { Needs = "durable,failing callbacks" },

@@ -9,7 +9,7 @@ internal sealed partial record Mutation
     [
         ForPackage("restore: only another cluster's backup saves the replaced state", ReplacementFile,
             "if (!GuardsWrites ||", "if (!group.IsForeign || !GuardsWrites ||") with { Needs = "saved,backup,restore" },
-        ForProduct("phase: regression: init and a restore both succeed", "Node/Phases/PhaseRules.cs",
+        ForProduct("phase: regression: init and a restore both succeed", "Node/Services/Restore/PhaseRules.cs",
             "=> (phase, action) switch",
             "=> (phase, action is GroupAction.Init or GroupAction.Fill ? GroupAction.Upload : action) switch")
             with { Needs = "operators" },
@@ -19,7 +19,7 @@ internal sealed partial record Mutation
             with { Needs = "operators" },
         ForProduct("phase: a saved state covers the writes of a later leader", "Api/Model/GroupPhase.cs",
             "Term == lastWrite.Term && Index >= lastWrite.Index", "Term <= lastWrite.Term") with { Needs = "operators" },
-        ForProduct("phase: regression: a missing group passes for an added one", "Node/Phases/InitRule.cs",
+        ForProduct("phase: regression: a missing group passes for an added one", "Node/Services/Restore/InitRule.cs",
             " && !known.HasRunBefore(group))", ")") with { Needs = "operators" },
     ];
 }

@@ -5,7 +5,7 @@ internal sealed partial record Mutation
 {
     private const string DataCheck = "Typed/Releases/DataCheck.cs";
     private const string Corrections = "Typed/Releases/IndexCorrections.cs";
-    private const string Readiness = "Node/OwnHealth/ReleaseReadiness.cs";
+    private const string Readiness = "Node/Services/Releases/ReleaseReadiness.cs";
 
     private static IEnumerable<Mutation> Releases =>
     [

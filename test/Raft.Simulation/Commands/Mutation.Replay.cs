@@ -3,7 +3,7 @@ namespace Raft.Simulation.Commands;
 /// <summary>The bugs in the replay check, in the quarantine, and in cleaning up after abandoned actions.</summary>
 internal sealed partial record Mutation
 {
-    private const string ReplayCheck = "Node/Applying/ReplayCheck.cs";
+    private const string ReplayCheck = "Node/Services/Integrity/ReplayCheck.cs";
     private const string StateQuarantine = "StateMachine/Verifying/StateQuarantine.cs";
 
     private static IEnumerable<Mutation> Replays =>
@@ -48,7 +48,7 @@ internal sealed partial record Mutation
         ForProduct("abandoned: a backup keeps its view open", "StateMachine/Exporting/StateExporter.cs",
             "SetReceiveTimeout(IdleTimeout);", "SetReceiveTimeout(null);")
             with { Needs = "ledger,abandon" },
-        ForProduct("abandoned: a promotion blocks the server's removal", "Node/Leader/ConfigurationChanges.cs",
+        ForProduct("abandoned: a promotion blocks the server's removal", "Node/Consensus/Leader/ConfigurationChanges.cs",
             "CancelIfSupersededBy(request);", "")
             with { Needs = "list,abandon" },
         new("abandoned: a transfer never ends", "Node/RaftNode.Dispatch.cs", "_leadershipTransfer.OnTick();", ""),

@@ -20,7 +20,7 @@ internal sealed partial record Mutation
         new("read confirmation: a periodic heartbeat counts for the next round", "Replication/HeartbeatActor.cs",
             "Tick.Interval:\n                Send();",
             "Tick.Interval:\n                _round++; Send(); _round--;"),
-        new("read confirmation: a deposed leader serves its waiting reads", "Node/Leader/LeaderReads.cs",
+        new("read confirmation: a deposed leader serves its waiting reads", "Node/Consensus/Leader/LeaderReads.cs",
             "Refuse(read, reason);", "queries.Serve([read], Staleness);"),
 
         ForWideWorkload("rescheduling: a repeated schedule keeps the old command", Scheduling,

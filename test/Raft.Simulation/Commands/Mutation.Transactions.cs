@@ -9,7 +9,7 @@ internal sealed partial record Mutation
 
     private static IEnumerable<Mutation> TransactionProtocol =>
     [
-        ForTransactions("a barrier bypasses the evaluator", "Node/Leader/Proposals/AdmissionController.cs",
+        ForTransactions("a barrier bypasses the evaluator", "Node/Consensus/Leader/AdmissionController.cs",
             "EntryKind.SkipEntry or EntryKind.StartCheck", "EntryKind.Barrier or EntryKind.SkipEntry or EntryKind.StartCheck",
             needs: "burst"),
         ForTransactions("a duplicate is evaluated", "StateMachine/Sessions/SessionForecast.cs",
@@ -30,9 +30,9 @@ internal sealed partial record Mutation
         ForTransactions("no drain after a restore", Chain,
             "_mustDrain = proposal.Kind == EntryKind.CompleteRestore;", string.Empty, needs: "pipelined,backup,restore"),
         ForTransactions("no drain after a rejection", Applier, "chain.Drain();", string.Empty, needs: "burst"),
-        ForTransactions("late output is appended after a transfer has begun", "Node/Leader/Proposals/ProposalQueue.cs",
+        ForTransactions("late output is appended after a transfer has begun", "Node/Consensus/Proposals/ProposalQueue.cs",
             "Round++;", string.Empty, needs: "pipelined,burst,transfer"),
-        ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Leader/LeaderRole.Components.cs",
+        ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Consensus/Leader/LeaderRole.Components.cs",
             "Admission.ProbeIfEvaluationStalls();", string.Empty),
     ];
 
@@ -49,7 +49,7 @@ internal sealed partial record Mutation
             "_tables[i].Indexes.RequireUnique();", string.Empty),
         ForTransactions("no backfill after a restore or a release", "Typed/Transactions/TypedStateMachine.Replica.cs",
             "GetBackfill(level).IsDue", "false", needs: "release"),
-        ForTransactions("a migration is not held back", "Node/Leader/Proposals/CommandVersionGate.cs",
+        ForTransactions("a migration is not held back", "Node/Services/Releases/CommandVersionGate.cs",
             "state.Settings.StateMachineMaxVersion ?? supported", "supported"),
         ForTransactions("a row's checksum is not verified", "Typed/Rows/RowTree.cs",
             "return row?.Verify();", "return row;", needs: "damaged row"),

@@ -7,7 +7,7 @@ internal sealed partial record Mutation
     [
         new("regression: an unloadable snapshot replaces the log", "StateMachine/StateMachineActor.cs",
             "_state.Trials.TakeView()", "_state.TakeView()"),
-        new("regression: a snapshot that exceeds the memory is downloaded again", "Node/Applying/StateMachineProxy.cs",
+        new("regression: a snapshot that exceeds the memory is downloaded again", "Node/Consensus/Applying/StateMachineProxy.cs",
             "!CanCatchUpFromLog && !DefersDownload", "!CanCatchUpFromLog"),
         ForPackage("a survivor's backup lacks its log", "Backups/Survivors.cs", "_newest?.LastLogIndex ?? 0", "0")
             with { Needs = "recover" },

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Services.Clocks;
 using Raft.Collections;
 using Raft.TestKit.World;
 

@@ -1,9 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node;
-using Raft.Actors.Node.Elections;
-using Raft.Actors.Node.Leader;
-using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Consensus.Elections;
+using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Proposing;
 using Raft.Actors.Storage.Log;

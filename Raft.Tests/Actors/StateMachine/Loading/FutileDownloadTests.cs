@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Raft.Tests.Actors.Node.Snapshotting;
+using Raft.Tests.Actors.Node.Consensus.Snapshots;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.StateMachine.Loading;

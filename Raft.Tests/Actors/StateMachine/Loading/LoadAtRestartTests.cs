@@ -1,4 +1,4 @@
-using Raft.Tests.Actors.Node.Snapshotting;
+using Raft.Tests.Actors.Node.Consensus.Snapshots;
 
 namespace Raft.Tests.Actors.StateMachine.Loading;
 

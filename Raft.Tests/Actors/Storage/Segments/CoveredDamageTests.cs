@@ -1,4 +1,4 @@
-using Raft.Actors.Node;
+using Raft.Actors.Node.Consensus;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Storage.Files;

@@ -1,7 +1,8 @@
-using Raft.Actors.Node.Follower;
-using Raft.Actors.Node.Identity;
-using Raft.Actors.Node.Snapshotting;
-using Raft.Actors.Node.State;
+using Raft.Actors.Node.Consensus.Follower;
+using Raft.Actors.Node.Consensus.Membership;
+using Raft.Actors.Node.Consensus.Snapshots;
+using Raft.Actors.Node.Consensus.State;
+using Raft.Actors.Node.Services.Repair;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Node.Leader.Proposals;
+using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Classic.FastPath;
 using Raft.Actors.Transport.Sockets;
