@@ -172,5 +172,19 @@
     href: internals/fuzzing.md
   - name: Recorded releases
     href: internals/recorded-releases.md
+- name: Contributing
+  items:
+  - name: Changing the protocol
+    href: internals/protocol-changes.md
+  - name: Adding a setting
+    href: internals/settings.md
+  - name: Changing the dashboard
+    href: internals/dashboard.md
+  - name: Extending the simulation
+    href: internals/simulation-changes.md
+  - name: Writing the docs
+    href: internals/writing-docs.md
+  - name: The public API and releases
+    href: internals/releasing.md
 - name: API
   href: ../artifacts/api/toc.yml

@@ -4,7 +4,6 @@ using Raft.Actors.Node.Consensus.Follower;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Archive;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Scrubbing;
@@ -109,12 +108,6 @@ internal sealed partial class RaftNode
             case EntriesRead read:
                 read.Reader.OnRead(read);
                 break;
-            case EntryUnreadable unreadable:
-                OnEntryUnreadable(unreadable);
-                break;
-            case ReadAppliedEntries read:
-                _archive.OnRead(read, _leader?.UnconfirmedFor ?? TimeSpan.Zero, _leader?.ClockOffset);
-                break;
             case DeleteMessagesSuccess deleted:
                 _compaction.OnDeleted(deleted);
                 break;
@@ -147,9 +140,6 @@ internal sealed partial class RaftNode
             case ViewTaken view:
                 _snapshots.OnViewTaken(view);
                 break;
-            case ChunksStored stored:
-                _receivedState.OnChunksStored(stored);
-                break;
             case SnapshotStored stored:
                 OnSnapshotStored(stored.Snapshot);
                 break;
@@ -158,9 +148,6 @@ internal sealed partial class RaftNode
                 break;
             case SnapshotTried tried:
                 _snapshots.TrialProblem = tried.Problem;
-                break;
-            case StateChunk chunk:
-                _receivedState.OnStateChunk(chunk);
                 break;
             case CheckpointReached reached:
                 OnCheckpointReached(reached.Checkpoint);
@@ -190,12 +177,6 @@ internal sealed partial class RaftNode
             case StateMachineCreated created:
                 OnStateMachineCreated(created);
                 break;
-            case VersionSupported supported:
-                _machine.OnVersionReported(supported.Version);
-                break;
-            case DiskReserveRuleFound found:
-                _machine.OnDiskReserveRuleFound(found);
-                break;
             case StateOpened opened:
                 _machine.OnOpened(opened);
                 break;
@@ -205,12 +186,6 @@ internal sealed partial class RaftNode
             case StateLoadFailed failed:
                 OnStateLoadFailed(failed);
                 break;
-            case ReplacementChecked result:
-                _restores.OnReplacementChecked(result, _leader?.Admission);
-                break;
-            case DataChecked result:
-                _health.Release.OnChecked(result);
-                break;
             case StateMachineFault fault:
                 OnFault(fault);
                 break;
@@ -219,35 +194,6 @@ internal sealed partial class RaftNode
                 break;
             case StateInvalidated invalidated:
                 OnStateInvalidated(invalidated);
-                break;
-            case Terminated terminated when terminated.ActorRef.Equals(_output.StateMachine):
-                _faults.RestartNode("its state machine actor was stopped");
-                break;
-
-            // Damage and erasure
-            case IIntegrityReport report:
-                _safeguards.OnIntegrityReport(report, _leader);
-                break;
-            case StateDamagedException damage:
-                _output.TellStateMachine(damage);
-                break;
-            case JournalQuarantined:
-                _health.Integrity.OnJournalQuarantined();
-                break;
-            case ScrubEnded ended:
-                _safeguards.OnScrubEnded(ended, _leader);
-                break;
-            case SnapshotUnreadable unreadable:
-                _storageRepair.OnSnapshotUnreadable(unreadable);
-                break;
-            case SegmentDamaged damaged:
-                _storageRepair.OnSegmentDamaged(damaged);
-                break;
-            case StateErased erased:
-                _erasure.OnStateErased(erased);
-                break;
-            case SegmentSealed segment:
-                _erasure.OnSealed(segment.LastSequenceNr ?? 0);
                 break;
 
             // The supervisor
@@ -259,16 +205,15 @@ internal sealed partial class RaftNode
                 break;
 
             // These belong to an election or a leadership that has ended.
-            case PreVoteResponse or VoteResponse or TimeoutNow or RequestReadIndex or IFollowerReport or LaterTermSeen
-                or CommandDue or ProposalsEvaluated or DrainEffects:
+            case PreVoteResponse or VoteResponse or TimeoutNow or RequestReadIndex or IFollowerReport or LaterTermSeen:
                 break;
-            default:
+            case var _ when !_services.TryDispatch(message):
                 Unhandled(message);
                 break;
         }
     }
 
-    /// <summary>Handles a timer. The others belong to a role, or only make the node run <see cref="Settle"/>.</summary>
+    /// <summary>Handles a timer. Some belong to a role, or only make the node run <see cref="Settle"/>.</summary>
     private void OnTick(NodeTick tick)
     {
         switch (tick)
@@ -291,14 +236,11 @@ internal sealed partial class RaftNode
             case NodeTick.Bootstrap:
                 _bootstrapper.OnTick();
                 break;
-            case NodeTick.Retry:
-                _faults.OnRetry();
-                break;
             case NodeTick.RetryLoad:
                 _snapshotSelector.OnRetry();
                 break;
-            case NodeTick.Scrub:
-                _storageRepair.OnScrubDue();
+            default:
+                _services.TryDispatch(tick);
                 break;
         }
     }

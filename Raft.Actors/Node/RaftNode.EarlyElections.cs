@@ -17,7 +17,7 @@ internal sealed partial class RaftNode
     /// pre-vote does: if there is a leader, it and its followers refuse.
     /// </summary>
     private bool IsLookingForLeader => _mayCampaignAtStart && _state.Leader.LastTerm == 0 && _state.Settings.PreVote
-        && _health.Eligibility is { MayLead: true, IsLastResort: false };
+        && Eligibility is { MayLead: true, IsLastResort: false };
 
     /// <summary>
     /// Starts an election immediately if this server is the only voter, has just bootstrapped the group, or has restarted.
@@ -26,7 +26,7 @@ internal sealed partial class RaftNode
     {
         var isUnopposed = _state.Configuration.Voters.Length == 1 || _bootstrapper.TakeFirstCampaign();
         if (!_campaign.HasStarted && _state.Leader.LastContact is null && (isUnopposed || IsLookingForLeader)
-            && IsParticipating && _state.IsVoter && _health.Eligibility.MayCampaign && !MayHaveLeaseFromBeforeRestart)
+            && IsParticipating && _state.IsVoter && Eligibility.MayCampaign && !MayHaveLeaseFromBeforeRestart)
         {
             OnElectionTimeout();
         }

@@ -203,7 +203,7 @@ internal sealed partial class RaftNode
         {
             _logger.Debug(
                 "{Server} started no election: {Reason} (impairments: {Impairments})",
-                PersistenceId, decision, _health.Eligibility.Impairments);
+                PersistenceId, decision, Eligibility.Impairments);
 
             // Becoming a follower also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
@@ -227,7 +227,7 @@ internal sealed partial class RaftNode
     private void OnTimeoutNow(TimeoutNow request)
     {
         var isFromOwnLeader = request.Header.Term == _state.Term && request.Header.From == _state.Leader.Id;
-        if (isFromOwnLeader && _state.IsVoter && _health.Eligibility.MayCampaign && !_leadershipTransfer.IsShutdownRequested)
+        if (isFromOwnLeader && _state.IsVoter && Eligibility.MayCampaign && !_leadershipTransfer.IsShutdownRequested)
         {
             _logger.Info(
                 "{Server} started an election: {Leader} is transferring leadership to it",

@@ -48,28 +48,6 @@ internal sealed partial class RaftNode
         BeginWrite();
     }
 
-    /// <summary>
-    /// Replaces an unreadable entry with a snapshot. If the state lacks the entry, the node restarts, which either reads the
-    /// journal again or repairs it from the peers.
-    /// </summary>
-    private void OnEntryUnreadable(EntryUnreadable unreadable)
-    {
-        if (unreadable.Index <= _state.Log.BaseIndex)
-        {
-            // The read has lost a race against compaction.
-            return;
-        }
-
-        if (_machine.HasState && unreadable.Index <= _machine.LastApplied && _state.Settings.Snapshots.IsEnabled)
-        {
-            _storageRepair.OnEntryUnreadable(unreadable);
-        }
-        else
-        {
-            _faults.RestartNode($"entry {unreadable.Index} cannot be read from its journal: {unreadable.Reason}");
-        }
-    }
-
     /// <inheritdoc />
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {

@@ -25,27 +25,33 @@ internal sealed partial class RaftNode
         _state.Leader.Set(_state.Self);
         _state.Leader.RecordTermLeader(_state.Term, _state.Self);
         _state.Safety.ClearContradiction();
-        _archive.OnElected();
-        _leader = new LeaderRole(
-            _state, _output, _proposals, _leadershipTransfer, _restores, _machine, _health, _retainedSnapshots, _snapshots,
-            _compaction, _observations);
+        _leader = _services.CreateLeader();
         SetRole(RaftRole.Leader);
         Become(Validated(Leader));
         _output.TellStateMachine(new LeadershipChanged(_state.Term, _isTransferElection));
         _leader.Start(_followerReads.TakeAll());
+        _services.StartLeader();
     }
 
     private void Leader(object message)
     {
-        var leader = _leader!;
+        var (leader, services) = (_leader!, _services.Leader!);
         switch (message)
         {
             // AdmissionController appends a client's command to the log in memory. After this message, Settle requests a flush,
             // and OnFlush writes the entry and passes it to the replicators. Once it is committed, EntryApplier responds.
             case IRaftRequest request:
-                if (!leader.TryHandle(request))
+                if (!TryHandleAsLeader(request))
                 {
                     OnRequest(request);
+                }
+
+                break;
+
+            case ForwardedRequest forwarded:
+                if (!leader.TryRefuseOvertaken(forwarded) && !TryHandleAsLeader(forwarded.Request))
+                {
+                    Refuse(forwarded.Request);
                 }
 
                 break;
@@ -59,7 +65,8 @@ internal sealed partial class RaftNode
                 leader.OnFollowerProgress(progress);
                 break;
             case HeartbeatAcknowledged acknowledged:
-                leader.OnHeartbeatAcknowledged(acknowledged);
+                var countsTowardQuorum = leader.OnHeartbeatAcknowledged(acknowledged);
+                services.OnHeartbeatAcknowledged(acknowledged, countsTowardQuorum);
                 break;
 
             // A follower's nextIndex lies before the start of the log, so it gets the snapshot, and then entries again.
@@ -76,6 +83,11 @@ internal sealed partial class RaftNode
                 break;
             case NodeTick.Leadership:
                 leader.OnTick();
+                if (leader.StepDownTerm is null)
+                {
+                    services.OnTick();
+                }
+
                 break;
 
             // If the other leader has a later term, this one becomes its follower (TryFollow). An earlier term is rejected.
@@ -90,11 +102,15 @@ internal sealed partial class RaftNode
             case RequestPreVote request:
                 OnRequestPreVote(request);
                 break;
-            case var _ when !leader.DispatchToComponents(message):
+            case var _ when !leader.DispatchToComponents(message) && !services.TryDispatch(message):
                 HandleInAnyRole(message);
                 break;
         }
     }
+
+    /// <summary>Holds, refuses or routes a request. Returns false if any server can serve it.</summary>
+    private bool TryHandleAsLeader(IRaftRequest request) =>
+        _services.Leader!.Drain.TryHold(request) || _leader!.TryHandle(request) || _services.Leader.TryHandle(request);
 
     /// <summary>Steps down after the message that called for it, so that the entries it committed are still dispatched.</summary>
     private void StepDownIfRequested()
@@ -118,7 +134,9 @@ internal sealed partial class RaftNode
             return;
         }
 
-        _leader.End();
+        _leader.Stop();
+        _services.StopLeader();
+        _leader.FailPending();
         _leader = null;
         _output.TellStateMachine(new LeadershipChanged(Term: null));
     }

@@ -52,10 +52,10 @@ internal sealed partial class RaftNode
             case NodeTick.Flush:
                 break;
             case StateMachineFault fault:
-                _machine.StopAt(fault);
+                _services.Faults.StopAt(fault);
                 break;
             case ReadAppliedEntries read:
-                _archive.OnRead(read, staleness: TimeSpan.Zero, clockOffset: null);
+                _services.Archive.OnRead(read, staleness: TimeSpan.Zero, clockOffset: null);
                 break;
             case GetLeader or GetConfiguration or OpenExport or ReadExport:
                 OnRequest((IRaftRequest)message);

@@ -21,27 +21,13 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Lets the process's other groups know of this one, which then waits if its directory goes missing.</summary>
-    private void RememberGroup()
-    {
-        if (!_state.Configuration.IsEmpty && _state.Init.TryRemember(_state.Configuration.IsWaiting) is { } failure)
-        {
-            _output.Logger.Warning(
-                "{Server} failed to record its group in the directories of the other groups, and tries again at its next start: "
-                + "{Reason}",
-                _state.Name, failure);
-        }
-    }
-
     private void OnRecovered()
     {
         _recovery.Validate();
         _state.Journal.Recovered(_state.Log.LastIndex);
-        _state.Init.OnRecovered(_state.Configuration);
-        RememberGroup();
         _machine.OnRecovered();
         _snapshots.Start();
-        _storageRepair.Start();
+        _services.OnRecovered();
         if (_state.Identity.Journal.IsNone)
         {
             _state.Identity.InitializeJournal(_environment.NewIdentity);
@@ -61,7 +47,7 @@ internal sealed partial class RaftNode
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
-        _safeguards.PublishIntegrity(_leader);
+        _services.PublishIntegrity();
         BecomeFollower(default);
 
         // A state machine that has thrown may throw again, so its node must not get ahead of the others.

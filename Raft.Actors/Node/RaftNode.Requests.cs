@@ -1,4 +1,3 @@
-using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node;
@@ -6,8 +5,6 @@ namespace Raft.Actors.Node;
 /// <summary>Client request handling. Every request gets exactly one response.</summary>
 internal sealed partial class RaftNode
 {
-    private GroupPhase Phase => PhaseRules.PhaseOf(_state.Configuration, _machine.Applied.Restore);
-
     /// <summary>
     /// Handles the requests that any server can serve. Requests that need the leader are forwarded or rejected.
     /// </summary>
@@ -22,37 +19,7 @@ internal sealed partial class RaftNode
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
-            case Read or ReadChanges or OpenExport when PhaseRules.FindRefusal(Phase, GroupAction.Read) is { } waits:
-                _output.Reply(new Unavailable(waits));
-                break;
-            case OpenExport open when open.Group != _state.Identity.Group:
-                _output.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
-                break;
-            case OpenExport when _machine.ReplayCheck.UncheckedReason is { } reason:
-                _output.Reply(new Unavailable(reason));
-                break;
-            case OpenExport { IsWithoutLeader: true } open:
-                var required = open.Verified with { CommitIndex = _state.FindLastWrite(open.Verified.CommitIndex) };
-                _output.TellStateMachine(new ExportRequested(open with { Verified = required }, Sender));
-                break;
-            case OpenExport or ReadExport:
-                _output.TellStateMachine(new ExportRequested(request, Sender));
-                break;
-            case EraseDeleted erase:
-                _erasure.OnRequest(erase);
-                break;
-            case WakeArchiver wake when _leader is not null:
-                _archive.OnWake(wake);
-                _output.Reply(Status());
-                break;
-            case CheckRestore check:
-                _restores.OnCheck(check, _environment.MeasureDisk?.Invoke());
-                break;
-            case PrepareRestore prepare:
-                _output.TellStateMachine(new PreparationRequested(prepare.RestoreId, Sender));
-                break;
-            case ReadWitness witness:
-                _output.TellStateMachine(new WitnessRequested(witness, Sender));
+            case var _ when _services.TryHandle(request):
                 break;
             case GetLeader:
                 var leader = new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress);
@@ -68,7 +35,7 @@ internal sealed partial class RaftNode
                 _output.Reply(new InvalidRequest("DescribeServer must be sent to /user/raft-{group}-discovery"));
                 break;
             case GetConfiguration:
-                _output.Reply(_reports.ConfigurationInfo(_leader));
+                _output.Reply(_services.ConfigurationInfo);
                 break;
             case Read read when RequestRules.Of(read).ServedBy == ServedBy.AnyServer:
                 _followerReads.OnRead(read);
@@ -139,7 +106,7 @@ internal sealed partial class RaftNode
         RaftFailure refusal = request switch
         {
             // Only the leader knows whether a deploy is under way, after which a retry may succeed.
-            UnreadableRequest { IsCommand: true } command when _leader?.Types.HasFollowerWithOtherTypes() == true =>
+            UnreadableRequest { IsCommand: true } command when _services.Leader?.Types.HasFollowerWithOtherTypes() == true =>
                 new CommandNotSupported($"server {_state.Self}, the leader, may need an upgrade: it {command.Reason}"),
             UnreadableRequest unreadable when _leader is not null || !unreadable.IsCommand =>
                 new InvalidRequest($"{unreadable.Reason} (on server {_state.Self})"),
@@ -155,16 +122,16 @@ internal sealed partial class RaftNode
     private void RefuseWaiting(RaftFailure reason)
     {
         _leader?.Reads.RefuseAll(reason);
-        _leader?.Drain.RefuseHeld(reason);
+        _services.Leader?.Drain.RefuseHeld(reason);
         _followerReads.RefuseAll(reason);
-        _restores.RefuseAll(reason);
+        _services.Restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())
         {
             _output.Tell(client, reason);
         }
     }
 
-    private RaftStatus Status() => _reports.Status(_leader) with
+    private RaftStatus Status() => _services.Status with
     {
         OwnQueryWait = _state.Now - _machine.Shared.Queries.FindOldest(_output.Sender),
     };

@@ -93,7 +93,7 @@ internal sealed partial class RaftNode
                 _machine.OnApplied(applied);
                 break;
             case StateMachineFault fault:
-                _faults.OnFault(fault);
+                _services.Faults.OnFault(fault);
                 break;
             case ViewTaken view:
                 view.Discard(_logger);

@@ -56,17 +56,17 @@ internal sealed partial class RaftNode
         {
             // Compaction makes room for new entries.
             AbandonObsoleteSnapshots();
-            _safeguards.CheckStorage(_leader);
+            _services.CheckStorage();
             CompactAndSnapshot();
+            _services.Leader?.AppendWaiting();
             _leader?.AppendWaiting();
             ServeReads();
-            _safeguards.CheckStateMachine();
+            _services.CheckStateMachine();
         }
 
         // Any earlier step may have created work.
         _forwarder.ResendIfLeaderChanged();
-        _state.UnrecordedTime.Observe(_state);
-        RecordStopIfDeferred();
+        _services.OnSettled();
         RequestFlushIfDue();
         StopIfDrained();
         AssertInvariants();
@@ -108,12 +108,15 @@ internal sealed partial class RaftNode
     private void CompactAndSnapshot()
     {
         var followers = _leader?.Followers.Members ?? [];
-        _archive.WakeIfDue(_retainedSnapshots.NewestIndex);
-        _compaction.CompactIfDue(followers, _archive.RetainAfter);
-        _eviction.EvictIfDue(followers, _leader is null ? null : _archive.RetainAfter);
+        var archive = _services.Archive;
+        archive.WakeIfDue(_retainedSnapshots.NewestIndex);
+        _compaction.CompactIfDue(followers, archive.RetainAfter);
+        _eviction.EvictIfDue(followers, _leader is null ? null : archive.RetainAfter);
         _snapshotCleaner.SweepIfDue(followers);
         _adoption.BeginIfDue();
+        _services.EarlySnapshots.Supervise();
         _snapshots.TakeIfDue();
+        _services.EarlySnapshots.TakeIfDue();
     }
 
     private void ServeReads()
@@ -145,12 +148,11 @@ internal sealed partial class RaftNode
     private bool TryDispatchCommitted(long previousCommitIndex)
     {
         var replies = _proposals.Commit(_state.CommitIndex, _state.Now);
-        if (!_faults.OnSkipsCommitted(previousCommitIndex, ref replies))
+        if (!_services.OnCommitted(previousCommitIndex, ref replies))
         {
             return false;
         }
 
-        RememberGroup();
         _machine.DispatchCommitted(replies);
         _snapshots.OnCommitted(previousCommitIndex);
         foreach (var (index, configuration) in _state.Configurations.Commit(_state.CommitIndex))
@@ -169,7 +171,8 @@ internal sealed partial class RaftNode
     /// </summary>
     private void RequestFlushIfDue()
     {
-        if (!_isFlushRequested && (_state.Journal.IsWriteDue || _leader is { HasPendingSends: true }))
+        if (!_isFlushRequested && (_state.Journal.IsWriteDue || _leader is { HasPendingSends: true }
+            || _services.Leader is { HasPendingSends: true }))
         {
             _isFlushRequested = true;
             Self.Tell(NodeTick.Flush);
@@ -181,5 +184,6 @@ internal sealed partial class RaftNode
         _isFlushRequested = false;
         BeginWrite();
         _leader?.SendPending();
+        _services.Leader?.SendPending();
     }
 }

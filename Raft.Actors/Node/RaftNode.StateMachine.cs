@@ -10,7 +10,7 @@ internal sealed partial class RaftNode
     private void OnStateLoaded(StateLoaded loaded)
     {
         _machine.OnLoaded(loaded.Snapshot, loaded.Progress);
-        _safeguards.PublishIntegrity(_leader);
+        _services.PublishIntegrity();
     }
 
     private void OnStateLoadFailed(StateLoadFailed failed)
@@ -19,7 +19,8 @@ internal sealed partial class RaftNode
         if (failed.Obstacle == LoadObstacle.Memory && _machine is { LastApplied: > 0, Profile.IsDurable: false }
             && _machine.Loading == failed.Snapshot)
         {
-            _faults.RestartNode($"it drops its old state, to make room for the snapshot at index {failed.Snapshot.Index}");
+            _services.Faults.RestartNode(
+                $"it drops its old state, to make room for the snapshot at index {failed.Snapshot.Index}");
             return;
         }
 
@@ -30,12 +31,7 @@ internal sealed partial class RaftNode
     {
         _state.Identity.OnStateMachineCreated(created.Build);
         _machine.OnCreated(created, _environment.Layer);
-        if (created.HasTransactions)
-        {
-            _health.Release.RequireCheck();
-        }
-
-        _safeguards.PublishIntegrity(_leader);
+        _services.OnStateMachineCreated(created);
     }
 
     /// <summary>
@@ -44,13 +40,9 @@ internal sealed partial class RaftNode
     /// </summary>
     private void OnIsolated(StateIsolated isolated)
     {
-        _safeguards.OnIsolated(isolated);
-        _snapshots.Abandon("the state is isolated");
-        _leader?.SnapshotTransfers.AbortAll();
-        _leader?.Checks.OnProbed(new HashingProbed(null));
-        RefuseWaiting(new Unavailable(_health.Integrity.IsolationReason!));
-        _safeguards.ClearOutvotedMarkIfObsolete(isolated);
-        _safeguards.PublishIntegrity(_leader);
+        _services.BeginIsolation(isolated);
+        RefuseWaiting(new Unavailable(_services.Health.Integrity.IsolationReason!));
+        _services.CompleteIsolation(isolated);
     }
 
     /// <summary>
@@ -59,11 +51,11 @@ internal sealed partial class RaftNode
     /// </summary>
     private void OnFault(StateMachineFault fault)
     {
-        _faults.OnFault(fault);
+        _services.Faults.OnFault(fault);
         if (_machine.FaultDescription is { } description)
         {
             RefuseWaiting(new Unavailable(description));
-            _safeguards.PublishIntegrity(_leader);
+            _services.PublishIntegrity();
         }
     }
 

@@ -10,9 +10,6 @@ namespace Raft.Actors.Node;
 /// <summary>Graceful shutdown: the node transfers leadership, then responds to its pending requests.</summary>
 internal sealed partial class RaftNode
 {
-    private bool _isStopWaitingForSnapshot;
-    private bool _isStopWaitingForRecord;
-    private bool _isRecordDeferred;
     private TimeSpan? _awaitsCommitUntil;
 
     // The leader may have acknowledged these entries. If all servers stop at once, no later check would cover them.
@@ -74,51 +71,10 @@ internal sealed partial class RaftNode
         _forwarder.Stop();
         if (!_state.Safety.IsExcluded)
         {
-            var wouldReplay = _snapshots.WouldReplayCommandUpTo(_machine.LastDispatched);
-            TakeLastSnapshot(avoidsReplay: wouldReplay && _health.Integrity.Dispute is not null);
-            RecordStopIfNeeded(wouldReplay);
+            _services.Stop.Begin();
         }
 
         BecomeInactive(Stopping);
-    }
-
-    private void TakeLastSnapshot(bool avoidsReplay) =>
-        _isStopWaitingForSnapshot |= _snapshots.TryTakeAtStop(_state.Settings.Journal.StallTimeout, avoidsReplay);
-
-    /// <summary>Keeps the next build from changing the outcome of the commands since the last consistency check.</summary>
-    private void RecordStopIfNeeded(bool wouldReplay)
-    {
-        // While the replay check is pending, the recorded hash is newer than the state.
-        if (!(wouldReplay || _machine.Profile.IsDurable) || _machine.ReplayCheck.IsPending)
-        {
-            return;
-        }
-
-        if (_health.StateMachine.StallReason is { } stall)
-        {
-            _logger.Warning("{Server} failed to record its state for the next start: {Reason}", PersistenceId, stall);
-            return;
-        }
-
-        // A state machine that has not opted in to hashing may not expect two open snapshots. The pending one may fail, or lack
-        // the last commands, so the stop decides again after it, unless neither a hash nor a quick snapshot could follow.
-        if (wouldReplay && _snapshots.Pending is { } pending && _health.Integrity.IsHashable is not true)
-        {
-            TakeLastSnapshot(avoidsReplay: true);
-            _isStopWaitingForSnapshot |= _health.Integrity.IsHashable is null && !pending.IsReceived;
-            _isRecordDeferred = _isStopWaitingForSnapshot;
-            return;
-        }
-
-        _isStopWaitingForRecord = true;
-        var dueAt = _state.Now + (_state.Settings.Journal.StallTimeout / 2);
-        var request = new RecordStop(_state.Identity.Journal, _machine.HasUncheckedResponses, dueAt)
-        {
-            Group = _state.Identity.Group,
-            SavesCopy = _snapshots.IsQuick(_state.Settings.Journal.StallTimeout),
-        };
-        _machine.Shared.Busy.PendingStop = request;
-        _output.TellStateMachine(request);
     }
 
     private void Stopping(object message)
@@ -130,24 +86,19 @@ internal sealed partial class RaftNode
                 HandleInAnyRole(message);
                 break;
             case StopRecorded recorded:
-                _isStopWaitingForRecord = false;
-                if (recorded.NeedsSnapshot)
-                {
-                    TakeLastSnapshot(avoidsReplay: true);
-                }
-
+                _services.Stop.OnRecorded(recorded);
                 break;
             case StateMachineFault fault:
-                _faults.OnFault(fault);
+                _services.Faults.OnFault(fault);
                 break;
-            case ViewTaken or SnapshotStored or SnapshotFailed when _isStopWaitingForSnapshot:
+            case ViewTaken or SnapshotStored or SnapshotFailed when _services.Stop.IsWaitingForSnapshot:
                 HandleInAnyRole(message);
                 break;
             case ViewTaken view:
                 view.Discard(_logger);
                 break;
             case NodeTick.StopDeadline:
-                var stateWork = _isStopWaitingForSnapshot ? "last snapshot" : "state machine";
+                var stateWork = _services.Stop.IsWaitingForSnapshot ? "last snapshot" : "state machine";
                 var work = _state.Journal.IsEmpty ? stateWork : "journal";
                 _logger.Warning("{Server} timed out waiting for its {Work} and is stopping", PersistenceId, work);
                 Context.Stop(Self);
@@ -158,20 +109,10 @@ internal sealed partial class RaftNode
         }
     }
 
-    private void RecordStopIfDeferred()
-    {
-        if (_isRecordDeferred && _snapshots.Pending is null)
-        {
-            _isRecordDeferred = false;
-            RecordStopIfNeeded(_snapshots.WouldReplayCommandUpTo(_machine.LastDispatched));
-        }
-    }
-
     private void StopIfDrained()
     {
         if (_termination.IsStopping && _proposals.InFlight == 0 && _forwarder.Count == 0
-            && (_state.Journal.IsEmpty || _state.Safety.LostFiles is not null)
-            && !_isStopWaitingForRecord && !(_isStopWaitingForSnapshot && _snapshots.Pending is not null))
+            && (_state.Journal.IsEmpty || _state.Safety.LostFiles is not null) && _services.Stop.IsDone)
         {
             Context.Stop(Self);
         }

@@ -12,14 +12,7 @@ using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Services;
-using Raft.Actors.Node.Services.Archive;
 using Raft.Actors.Node.Services.Disk;
-using Raft.Actors.Node.Services.Faults;
-using Raft.Actors.Node.Services.Health;
-using Raft.Actors.Node.Services.Integrity;
-using Raft.Actors.Node.Services.Releases;
-using Raft.Actors.Node.Services.Repair;
-using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;
@@ -28,7 +21,8 @@ using Raft.Actors.Storage.Segments;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The actor that implements one server of a Raft group. This file only connects its parts.
+/// The actor that implements one server of a Raft group. This file only connects its parts. Raft's rules are in its other files
+/// and in <c>Consensus/</c>; everything else that a server does is behind <see cref="NodeServices"/>.
 /// </summary>
 /// <remarks>
 /// "Figure 2" is the summary in Ongaro and Ousterhout's paper, which is figure 3.1 of the dissertation. Its boxes are here:
@@ -60,23 +54,15 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     // The components that exist in every role. Each owns its state and depends only on components constructed before it.
     private readonly ObservationPublisher _observations;
     private readonly StateMachineProxy _machine;
-    private readonly LocalHealth _health;
-    private readonly StateMachineFaultHandler _faults;
     private readonly RetainedSnapshots _retainedSnapshots;
     private readonly SnapshotCoordinator _snapshots;
     private readonly SnapshotInstaller _snapshotInstaller;
-    private readonly ReceivedState _receivedState;
     private readonly SnapshotSelector _snapshotSelector;
     private readonly StateAdoption _adoption;
-    private readonly ArchiveSource _archive;
     private readonly LogCompactor _compaction;
     private readonly LogEviction _eviction;
     private readonly SnapshotCleaner _snapshotCleaner;
-    private readonly StorageRepair _storageRepair;
-    private readonly Erasure _erasure;
-    private readonly Safeguards _safeguards;
     private readonly LeadershipTransferTracker _leadershipTransfer;
-    private readonly RestoreRequests _restores;
     private readonly FollowerReadHandler _followerReads;
     private readonly RequestForwarder _forwarder;
     private readonly AppendEntriesHandler _appendHandler;
@@ -88,7 +74,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly JournalRecovery _recovery;
     private readonly LocalMembership _membership;
     private readonly PeerValidator _peerValidator;
-    private readonly NodeStatusReporter _reports;
+    private readonly NodeServices _services;
 
     // Null unless this server is the leader.
     private LeaderRole? _leader;
@@ -101,57 +87,36 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _logger = Context.GetLogger();
         var clock = Context.System.Scheduler;
         var state = _state = new NodeState(
-            environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed),
-            environment.MeasureDisk)
+            environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed))
         {
             WallClock = () => clock.Now,
             SkippedTime = environment.SkippedTime,
             SupportedLevel = environment.SupportedLevel,
-            Init = environment.Init,
         };
         var output = _output = new ActorOutput(this, Context);
-        _termination = new NodeTermination(output);
-        _proposals = new ProposalQueue(state.Settings.Admission, state.Metrics);
-        _observations = new ObservationPublisher(state, output);
-        var version = new VersionSupport(state, environment.Codec.GetCapabilities(environment.Software));
-        var integrity = new ReplicaIntegrity(state, output, environment.IntegrityHistory);
-        _machine = new StateMachineProxy(state, output, version, integrity, environment.Codec);
-        _faults = new StateMachineFaultHandler(state, output, _machine, _termination, environment.PreviousFailure);
-        _leadershipTransfer = new LeadershipTransferTracker(state, output);
-        _membership = new LocalMembership(state, output);
-        _retainedSnapshots = new RetainedSnapshots(state, output);
-        _snapshots = new SnapshotCoordinator(
-            state, output, _machine, integrity, _retainedSnapshots, _observations, environment.EarlySnapshots);
-        _restores = new RestoreRequests(state, output, _machine, _snapshots, _leadershipTransfer);
-        _receivedState = new ReceivedState(state, output, _machine, integrity, _faults, _snapshots, _membership);
-        _snapshotInstaller = new SnapshotInstaller(state, output, _retainedSnapshots, _snapshots, _receivedState, _observations);
+        var serviceEnvironment = CreateServiceEnvironment(environment);
+        var policy = new ReplicaPolicy(state, output, serviceEnvironment);
+        var node = new NodeComponents(state, output, environment.Codec, policy, policy, () => environment.Init.NeedsInit);
+        _services = new NodeServices(node, policy, serviceEnvironment);
+        (_termination, _observations, _proposals, _machine) = (node.Termination, node.Observations, node.Proposals, node.Machine);
+        (_retainedSnapshots, _snapshots, _adoption) = (node.Retained, node.Snapshots, node.Adoption);
+        (_compaction, _membership, _bootstrapper) = (node.Compaction, node.Membership, node.Bootstrapper);
+        (_campaign, _links, _leadershipTransfer) = (node.Campaign, node.Links, node.LeadershipTransfer);
+
+        _snapshotInstaller = new SnapshotInstaller(
+            state, output, _retainedSnapshots, _snapshots, _services.ReceivedState, _observations);
         _snapshotSelector = new SnapshotSelector(state, output, _retainedSnapshots, _machine);
-        _adoption = new StateAdoption(state, output, _machine, _retainedSnapshots, _snapshots);
-        _archive = new ArchiveSource(state, output, _machine);
-        _compaction = new LogCompactor(state, output, _retainedSnapshots, _machine, integrity);
         _eviction = new LogEviction(state, _machine, environment.LogCache);
         _snapshotCleaner = new SnapshotCleaner(state, output, _retainedSnapshots, _snapshots);
-        _storageRepair = new StorageRepair(state, output, _machine, _retainedSnapshots, _snapshots, _compaction);
-        _erasure = new Erasure(
-            state, output, _machine, integrity, _retainedSnapshots, _snapshots, _compaction, _archive, environment.Files,
-            FindSegmentJournal);
-        var disk = new DiskMonitor(state, output, _machine, _snapshots, environment.UsesDatabase, FindSegmentJournal);
-        _bootstrapper = new GroupBootstrapper(state, output);
         _forwarder = new RequestForwarder(state, output);
-        var release = new ReleaseReadiness(state, output, _machine);
-        _health = new LocalHealth(state, _bootstrapper, _machine, integrity, release, _snapshots, _adoption);
-        _safeguards = new Safeguards(state, output, _machine, _health, _faults, disk, _storageRepair);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         var queries = new QueryDispatcher(state, output, _machine.Shared.Queries);
-        _followerReads = new FollowerReadHandler(state, output, _machine, _health, queries, firstSequence);
-        _campaign = new Campaign(state, output);
-        _campaignPolicy = new CampaignPolicy(state, output, _health, _campaign, environment.Elections);
-        _links = new PeerLinks(state, _campaign);
-        _appendHandler = new AppendEntriesHandler(state, output, _machine, _retainedSnapshots, _snapshots);
-        _heartbeatHandler = new HeartbeatHandler(state, output, _machine, _health, () => _links.FindSilent().Unreachable.Length);
+        _followerReads = new FollowerReadHandler(state, output, _machine, _services.Health, queries, firstSequence);
+        _campaignPolicy = new CampaignPolicy(state, output, _services.Health, _campaign, environment.Elections);
+        _appendHandler = new AppendEntriesHandler(state, output, _snapshots);
+        _heartbeatHandler = new HeartbeatHandler(state, output, _services.Health, () => _links.FindSilent().Unreachable.Length);
         _recovery = new JournalRecovery(state, output, _retainedSnapshots, _compaction);
         _peerValidator = new PeerValidator(state, output);
-        _reports = new NodeStatusReporter(state, _machine, _health, _retainedSnapshots, _proposals, _links);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
         // The node does not use Akka.Persistence's snapshot recovery (see Storage/Snapshots/), and the default store would
@@ -168,6 +133,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private Eligibility Eligibility => _services.Health.Eligibility;
 
     /// <summary>Creates the props for a node.</summary>
     public static Props Props(RaftEnvironment environment) =>
@@ -227,7 +194,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         BrokenSafety = _state.Safety.Violation ?? _state.Safety.Contradiction,
         ConfigurationIndex = _state.Configurations.LatestIndex,
         LogTimeOffset = _state.Metrics.LogTimeOffset,
-        IsCopy = _health.Integrity.History.IsCopy,
+        IsCopy = _services.Health.Integrity.History.IsCopy,
         IsSendingSnapshot = _leader?.Followers.Members.Any(static follower => follower.Transfer is not null) == true,
         Integrity = _state.Metrics.Integrity,
     };
@@ -275,5 +242,15 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         public override void DeleteJournalTo(long sequenceNr) => node.DeleteMessages(sequenceNr);
     }
 
-    private IActorRef? FindSegmentJournal() => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId);
+    private ServiceEnvironment CreateServiceEnvironment(RaftEnvironment environment) =>
+        new(environment.Codec.GetCapabilities(environment.Software), environment.Files)
+        {
+            Init = environment.Init,
+            IntegrityHistory = environment.IntegrityHistory,
+            PreviousFailure = environment.PreviousFailure,
+            MeasureDisk = environment.MeasureDisk ?? (static () => null),
+            UsesDatabase = environment.UsesDatabase,
+            EarlySnapshots = environment.EarlySnapshots,
+            FindSegmentJournal = () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId),
+        };
 }

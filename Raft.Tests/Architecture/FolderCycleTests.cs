@@ -11,16 +11,7 @@ public sealed class FolderCycleTests
     /// <summary>The remaining known cycles, by project. Remove a cycle from this list when you break it.</summary>
     public static TheoryData<string, string[]> KnownCycles => new()
     {
-        {
-            "Raft.Actors",
-            [
-                "Node/Consensus/Applying, Node/Consensus/Elections, Node/Consensus/Leader, Node/Consensus/Membership, "
-                    + "Node/Consensus/Proposals, Node/Consensus/Snapshots, Node/Consensus/State, Node/Output, "
-                    + "Node/Services, Node/Services/Clocks, Node/Services/Disk, Node/Services/Faults, Node/Services/Health, "
-                    + "Node/Services/Integrity, Node/Services/Releases, Node/Services/Repair, Node/Services/Restore, "
-                    + "Node/Services/Transactions",
-            ]
-        },
+        { "Raft.Actors", [] },
         { "Raft.AspNetCore", [] },
         { "Raft.Hosting", [] },
         { "Raft.Backups", [] },

@@ -52,6 +52,27 @@ public sealed class LayerTests
         Assert.Equal(expected, string.Join(' ', referenced.Order(StringComparer.Ordinal)));
     }
 
+    // Names in the source are compared too, because a constant or a comment leaves no reference in the assembly.
+    [Fact]
+    public void Raft_names_no_service()
+    {
+        var services = SourceFiles.FoldersOfTypes("Raft.Actors")
+            .Where(static type => type.Value.StartsWith("Node/Services", StringComparison.Ordinal))
+            .Select(static type => type.Key.Split('.')[^1])
+            .ToList();
+        var service = new Regex($@"Node\.Services|\b({string.Join('|', services)})\b");
+
+        var mentions =
+            from file in SourceFiles.Of("Raft.Actors")
+            where Regex.IsMatch(file.Path, "^(Node/Consensus|Node/Output|Replication)/")
+            from line in file.Lines
+            where service.IsMatch(line)
+            select $"{file.Path}: {line.Trim()}";
+
+        Assert.Contains("ReplicaIntegrity", services);
+        Assert.Empty(mentions);
+    }
+
     // The order of the layers misses constants, and the public settings and failures that Api has for the typed model.
     [Fact]
     public void Core_names_no_table_and_no_outbox()

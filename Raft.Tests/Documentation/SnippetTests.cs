@@ -4,7 +4,7 @@ namespace Raft.Tests.Documentation;
 
 /// <summary>
 /// Checks every C# block of the documentation against the packages' public API. A block is either quoted from a sample, which
-/// CI builds from the packages, or is compiled here (CONTRIBUTING.md, Code in the docs).
+/// CI builds from the packages, or is compiled here (docs/internals/writing-docs.md, Code in the docs).
 /// </summary>
 public sealed partial class SnippetTests
 {
@@ -51,7 +51,7 @@ public sealed partial class SnippetTests
     }
 
     private static bool IsForUsers(string file) => file.EndsWith(".md", StringComparison.Ordinal)
-        && file.Split('/') is not (["CONTRIBUTING.md"] or ["docs", "internals", ..]);
+        && file.Split('/') is not ["docs", "internals", ..];
 
     private static IEnumerable<Snippet> SnippetsOf(string page)
     {

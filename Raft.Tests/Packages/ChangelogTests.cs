@@ -5,7 +5,7 @@ namespace Raft.Tests.Packages;
 
 public sealed class ChangelogTests
 {
-    /// <summary>Marks code that only serves an earlier release's processes (CONTRIBUTING.md, Releasing).</summary>
+    /// <summary>Marks code that only serves an earlier release's processes (docs/internals/releasing.md, Releasing).</summary>
     private const string Marker = "COMPAT(";
 
     /// <summary>

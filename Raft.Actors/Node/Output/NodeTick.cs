@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Consensus.Leader;
+using Raft.Actors.Node.Consensus.Elections;
 
 namespace Raft.Actors.Node.Output;
 

@@ -1,23 +1,25 @@
 using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.Elections;
-using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
+using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Node.Services.Health;
+using Raft.Actors.Node.Services.Releases;
+using Raft.Actors.Node.Services.Restore;
 
 namespace Raft.Actors.Node.Services;
 
 /// <summary>Builds the server's status and configuration reports. It never changes state.</summary>
 internal sealed class NodeStatusReporter(
     NodeState state, StateMachineProxy machine, LocalHealth health, RetainedSnapshots retained, ProposalQueue proposals,
-    PeerLinks links)
+    PeerLinks links, VersionSupport version, DiskReserve disk, InitTracker init)
 {
-    private Capabilities LocalCapabilities => machine.Version.Capabilities;
+    private Capabilities LocalCapabilities => version.Capabilities;
 
     /// <summary>Builds the server's status.</summary>
-    /// <param name="leader">The leader role; null if this server is not the leader.</param>
-    public RaftStatus Status(LeaderRole? leader)
+    /// <param name="leader">The leader's services; null if this server is not the leader.</param>
+    public RaftStatus Status(LeaderServices? leader)
     {
         var (unreachable, unconfirmed) = links.FindSilent();
         var level = state.Configuration.Level;
@@ -49,8 +51,8 @@ internal sealed class NodeStatusReporter(
             Journal = state.Identity.Journal,
             NotServing = health.NotServingReason ?? health.StateMachine.StallReason,
             Lagging = health.LagReason,
-            Slow = health.SlowDiskReason ?? leader?.TransferInitiator.SlowReason,
-            Shedding = leader?.Admission.Shedder.Problem,
+            Slow = health.SlowDiskReason ?? leader?.Transfers.SlowReason,
+            Shedding = leader?.Shedder.Problem,
             ClockProblem = leader?.Clocks.Problem,
             ReleaseConflict = health.Release.Result?.Conflict,
             IsReleaseRefused = health.Release.IsRefused,
@@ -64,7 +66,7 @@ internal sealed class NodeStatusReporter(
             Software = LocalCapabilities.Software,
             Failure = machine.StoppedAt?.AsFailure,
             CommandTimes = leader is null ? null : proposals.Latencies.Times,
-            IsDiskFull = state.Disk.Shortage is not null,
+            IsDiskFull = disk.Shortage is not null,
             IsLogFull = health.Snapshots.HasLogStayedFull,
             SnapshotProblem = health.Snapshots.Problem,
             Build = state.Identity.Build,
@@ -72,7 +74,7 @@ internal sealed class NodeStatusReporter(
             Archive = state.Metrics.DescribeArchive?.Invoke(),
             HasBackupKey = state.Metrics.HasBackupKey,
             IsPausedForRestore = leader?.Phase.Current == GroupPhase.Paused,
-            NewGroup = state.Configuration is { IsWaiting: true } or { IsEmpty: true } ? state.Init.Status : null,
+            NewGroup = init.Status,
             Upgrade = new(level, state.SupportedLevel, CanRollBack: storedLevel <= GroupLevel.OfPreviousRelease)
             {
                 Waiting = GroupLevel.FeaturesAbove(level),
@@ -82,7 +84,7 @@ internal sealed class NodeStatusReporter(
     }
 
     /// <summary>Builds a report of the group's configuration and of what this server knows about each member.</summary>
-    public ConfigurationInfo ConfigurationInfo(LeaderRole? leader) =>
+    public ConfigurationInfo ConfigurationInfo(LeaderServices? leader) =>
         new(state.Configurations.LatestIndex, state.Configuration, state.Configurations.IsLatestCommitted)
         {
             Members = [.. MemberStatuses(leader)],
@@ -90,7 +92,7 @@ internal sealed class NodeStatusReporter(
         };
 
     /// <summary>Lists the status of this server and, on a leader, of each follower.</summary>
-    private IEnumerable<MemberStatus> MemberStatuses(LeaderRole? leader)
+    private IEnumerable<MemberStatus> MemberStatuses(LeaderServices? leader)
     {
         foreach (var server in state.Configuration.Servers)
         {
@@ -98,12 +100,12 @@ internal sealed class NodeStatusReporter(
             {
                 yield return StatusOf(server.Id, LocalCapabilities) with { NotServing = health.NotServingReason };
             }
-            else if (leader?.Followers.Find(server.Id) is { } follower)
+            else if (leader?.Role.Followers.Find(server.Id) is { } follower)
             {
                 yield return StatusOf(server.Id, follower.Capabilities) with
                 {
                     NotServing = follower.NotServing,
-                    PendingPromotionReason = leader.Changes.GetPendingPromotionReason(server.Id),
+                    PendingPromotionReason = leader.Role.Changes.GetPendingPromotionReason(server.Id),
                 };
             }
         }

@@ -5,19 +5,12 @@ using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Services.Disk;
-using Raft.Actors.Node.Services.Releases;
-using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Protocol.Payloads;
 
 namespace Raft.Actors.Node.Services;
 
-/// <summary>
-/// Keeps out of the log what the replicas could not apply, or the sender may not send. A command is checked twice: by itself when
-/// it arrives, and against the group when its turn comes, because the group may change while it waits.
-/// </summary>
-internal sealed class ProposalValidator(
-    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderPhase phase, CommandTypeValidator types,
-    CommandVersionGate version, DiskReserveGate disks)
+/// <summary>Keeps out of the log a command that the replicas could not apply, or that its sender may not send.</summary>
+internal sealed class ProposalValidator(NodeState state, NodeOutput output, StateMachineProxy machine, DiskReserveGate disks)
 {
     /// <summary>Checks a command by itself, and encodes it as a proposal of the current message's sender.</summary>
     public bool TryCreateProposal(
@@ -54,25 +47,6 @@ internal sealed class ProposalValidator(
         };
         return true;
     }
-
-    /// <summary>Checks a proposal against the group's phase, version, types and disks. Returns null if it passes.</summary>
-    public RaftFailure? GetRejection(Proposal proposal)
-    {
-        if (proposal.Kind == EntryKind.Command && phase.FindRefusal(GroupAction.Write) is { } refusal)
-        {
-            return refusal;
-        }
-
-        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
-        {
-            return new CommandNotSupported(reason);
-        }
-
-        return GetDiskRejection(proposal);
-    }
-
-    /// <inheritdoc cref="DiskReserveGate.GetRejection"/>
-    public RaftFailure? GetDiskRejection(Proposal proposal) => disks.GetRejection(proposal);
 
     private RaftFailure? GetRejection(Apply apply, EncodedPayload data, long size)
     {

@@ -5,7 +5,7 @@ namespace Raft.Actors.Protocol.Stored;
 /// <summary>
 /// Lists every format that the packages store, with the oldest version that this release reads and the one that it writes. Each
 /// summary names the code that has the layout. A version that has been released never changes, and stays readable
-/// (CONTRIBUTING.md, How to change a stored format).
+/// (docs/internals/protocol-changes.md, How to change a stored format).
 /// </summary>
 internal static class StoredFormats
 {

@@ -17,7 +17,7 @@ namespace Raft.Actors.Protocol.Wire;
 /// <remarks>
 /// A row with only a manifest gets its format from the record's declaration (<see cref="RecordFormat"/>). Hand-written formats
 /// remain for what is hot, carries bulk data or is also stored. Every field is always written, and a reader ignores the fields
-/// that a later release has appended to a network message (CONTRIBUTING.md, How to add a field).
+/// that a later release has appended to a network message (docs/internals/protocol-changes.md, How to add a field).
 /// </remarks>
 internal static class MessageTable
 {

@@ -1,14 +1,14 @@
 using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Node.Consensus;
 using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.Membership;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Services;
 using Raft.Actors.Node.Services.Faults;
-using Raft.Actors.Node.Services.Health;
-using Raft.Actors.Node.Services.Integrity;
-using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.Protocol.Payloads;
+using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
@@ -26,27 +26,23 @@ internal sealed class NodeComponentFixture
     /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
     /// <param name="isEmpty">If false, the server is in term 2 of a group of three, and has the group's first entry.</param>
     /// <param name="isLogArchived">Whether the server's process archives the log.</param>
-    public NodeComponentFixture(string settings = "", bool isEmpty = false, bool isLogArchived = false)
+    /// <param name="admission">Replaces the admission settings, some of which have no key.</param>
+    public NodeComponentFixture(
+        string settings = "", bool isEmpty = false, bool isLogArchived = false, AdmissionSettings? admission = null)
     {
         var raftSettings = RaftSettings.Create($"raft {{ group = g, server-id = n1, snapshots.plugin = store\n{settings} }}");
-        raftSettings = raftSettings with { IsLogArchived = isLogArchived };
+        raftSettings = raftSettings with { IsLogArchived = isLogArchived, Admission = admission ?? raftSettings.Admission };
         var codec = new PayloadCodec([]);
         State = new NodeState(raftSettings, new ServerMetrics("g", Server1), () => Now, new Random(1))
         {
             Role = RaftRole.Follower,
         };
         Output = new RecordingOutput(State);
-        Observations = new ObservationPublisher(State, Output);
-        Integrity = new ReplicaIntegrity(State, Output, IntegrityHistory.Empty);
-        Machine = new StateMachineProxy(
-            State, Output, new VersionSupport(State, codec.GetCapabilities("test")), Integrity, codec);
-        Bootstrapper = new GroupBootstrapper(State, Output);
-        Retained = new RetainedSnapshots(State, Output);
-        Snapshots = new SnapshotCoordinator(State, Output, Machine, Integrity, Retained, Observations);
-        var release = new ReleaseReadiness(State, Output, Machine);
-        var adoption = new StateAdoption(State, Output, Machine, Retained, Snapshots);
-        Health = new LocalHealth(State, Bootstrapper, Machine, Integrity, release, Snapshots, adoption);
-        Compactor = new LogCompactor(State, Output, Retained, Machine, Integrity);
+        var files = new TransientReplicaFiles(static () => throw new InvalidOperationException("no state is on disk"));
+        var environment = new ServiceEnvironment(codec.GetCapabilities("test"), files);
+        Policy = new ReplicaPolicy(State, Output, environment);
+        Node = new NodeComponents(State, Output, codec, Policy, Policy, needsInit: static () => false);
+        Services = new NodeServices(Node, Policy, environment);
         Output.StateMachine = Output.Address("machine");
         Retained.Start(Output.Address("store"));
         if (!isEmpty)
@@ -68,21 +64,23 @@ internal sealed class NodeComponentFixture
 
     public RecordingOutput Output { get; }
 
-    public ObservationPublisher Observations { get; }
+    public ReplicaPolicy Policy { get; }
 
-    public StateMachineProxy Machine { get; }
+    public NodeComponents Node { get; }
 
-    public ReplicaIntegrity Integrity { get; }
+    public NodeServices Services { get; }
 
-    public GroupBootstrapper Bootstrapper { get; }
+    public ObservationPublisher Observations => Node.Observations;
 
-    public LocalHealth Health { get; }
+    public StateMachineProxy Machine => Node.Machine;
 
-    public RetainedSnapshots Retained { get; }
+    public GroupBootstrapper Bootstrapper => Node.Bootstrapper;
 
-    public SnapshotCoordinator Snapshots { get; }
+    public RetainedSnapshots Retained => Node.Retained;
 
-    public LogCompactor Compactor { get; }
+    public SnapshotCoordinator Snapshots => Node.Snapshots;
+
+    public LogCompactor Compactor => Node.Compaction;
 
     public static JournalIdentity JournalOf(ServerId server) => new(server.Value[1]);
 
@@ -98,7 +96,7 @@ internal sealed class NodeComponentFixture
         };
 
     public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) =>
-        new(State, Output, Machine, new NodeTermination(Output), before);
+        new(State, Output, Machine, Policy.Integrity, new NodeTermination(Output), before);
 
     /// <summary>Makes all pending journal events durable, and returns them.</summary>
     public ImmutableArray<IJournalEvent> FlushJournal()

@@ -15,7 +15,7 @@ internal sealed partial record Mutation
         new("slow disks: failed elections do not back off", "Node/Consensus/Elections/Campaign.cs", "failedElections > 0",
             "false"),
         ForProduct("slow disks: not reported", "Node/Services/NodeStatusReporter.cs", "health.SlowDiskReason ?? ", string.Empty),
-        ForProduct("slow disks: a slow leader stays", "Node/Consensus/Leader/LeadershipTransferInitiator.cs",
+        ForProduct("slow disks: a slow leader stays", "Node/Services/Transfers/AutomaticTransfers.cs",
             "TransferToFasterIfDue();", string.Empty),
     ];
 

@@ -14,12 +14,12 @@ internal sealed partial record Mutation
         ForProduct("lost files: the server stays in its group", WithoutFiles,
             "BecomeInactive(WithoutFiles);", "BecomeFollower(default);"),
         ForProduct("lost files: the archiver is not served", WithoutFiles,
-            "_archive.OnRead(read, staleness: TimeSpan.Zero, clockOffset: null);", "_ = read;"),
-        ForProduct("overload: the leader sheds nothing", "Node/Consensus/Leader/AdmissionController.cs",
-            "!isTimed && Shedder.GetRefusal(proposal)", "isTimed && Shedder.GetRefusal(proposal)")
+            "_services.Archive.OnRead(read, staleness: TimeSpan.Zero, clockOffset: null);", "_ = read;"),
+        ForProduct("overload: the leader sheds nothing", "Node/Services/CommandGates.cs",
+            "isTimed ? null : shedder.GetRefusal(proposal)", "!isTimed ? null : shedder.GetRefusal(proposal)")
             with { Needs = "ledger" },
         ForProduct("overload: the status does not say so", "Node/Services/NodeStatusReporter.cs",
-            "leader?.Admission.Shedder.Problem", "null")
+            "leader?.Shedder.Problem", "null")
             with { Needs = "ledger" },
     ];
 

@@ -16,7 +16,8 @@ internal sealed partial record Mutation
             with { Needs = "ledger,unversioned release" },
         ForProduct("replay: the hashes in the log are ignored", ReplayCheck, "IsAhead(agreed) ? agreed : null", "null")
             with { Needs = "ledger,unversioned release" },
-        ForProduct("replay: a graceful stop records no hash", "Node/RaftNode.Stopping.cs", "RecordStopIfNeeded(wouldReplay);", "")
+        ForProduct("replay: a graceful stop records no hash", "Node/Services/Stopping/StopRecorder.cs",
+            "RecordStopIfNeeded(wouldReplay);", "")
             with { Needs = "ledger,unversioned release" },
         ForProduct("replay: the hash is compared one entry early", ReplayCheck, "check.Index - 1", "check.Index - 2")
             with { Needs = "ledger,crash" },

@@ -9,7 +9,7 @@ internal sealed partial record Mutation
 
     private static IEnumerable<Mutation> TransactionProtocol =>
     [
-        ForTransactions("a barrier bypasses the evaluator", "Node/Consensus/Leader/AdmissionController.cs",
+        ForTransactions("a barrier bypasses the evaluator", "Node/Services/CommandGates.cs",
             "EntryKind.SkipEntry or EntryKind.StartCheck", "EntryKind.Barrier or EntryKind.SkipEntry or EntryKind.StartCheck",
             needs: "burst"),
         ForTransactions("a duplicate is evaluated", "StateMachine/Sessions/SessionForecast.cs",
@@ -32,8 +32,8 @@ internal sealed partial record Mutation
         ForTransactions("no drain after a rejection", Applier, "chain.Drain();", string.Empty, needs: "burst"),
         ForTransactions("late output is appended after a transfer has begun", "Node/Consensus/Proposals/ProposalQueue.cs",
             "Round++;", string.Empty, needs: "pipelined,burst,transfer"),
-        ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Consensus/Leader/LeaderRole.Components.cs",
-            "Admission.ProbeIfEvaluationStalls();", string.Empty),
+        ForTransactions("a leader with a blocked evaluator keeps leading", "Node/Services/LeaderServices.cs",
+            "_evaluationResults.ProbeIfEvaluationStalls();", string.Empty),
     ];
 
     private static IEnumerable<Mutation> TransactionRows =>

@@ -2,9 +2,6 @@ using Akka.Event;
 using Raft.Actors.Common;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Health;
-using Raft.Actors.Node.Services.Integrity;
-using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -17,14 +14,12 @@ namespace Raft.Actors.Node.Consensus.Applying;
 /// Sends committed entries and snapshots to the state machine's actor, and tracks what it has applied and loaded (lastApplied in
 /// figure 2). A server without a state keeps its log and its vote, but cannot serve clients.
 /// </summary>
-internal sealed class StateMachineProxy(
-    NodeState state, NodeOutput output, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
+internal sealed class StateMachineProxy(NodeState state, NodeOutput output, IApplyPolicy policy, PayloadCodec codec)
 {
-    private bool _hasQueriedVersion;
     private TimeSpan _loadStartedAt;
 
-    // The index of the last command that this server has sent to its state machine with a client waiting for the result.
-    private long _lastRespondedCommand;
+    // The hash that the replay must reproduce.
+    private RecordedHash? _expected;
 
     // The last index of the log with which the node started.
     private long _replayEnd;
@@ -35,9 +30,6 @@ internal sealed class StateMachineProxy(
     public StateMachineProfile Profile { get; private set; } = new(codec);
 
     public SharedWithNode Shared { get; } = new();
-
-    /// <summary>The server's capabilities, and whether its state machine supports the group's command version.</summary>
-    public VersionSupport Version => version;
 
     /// <summary>False while the state machine is waiting for its state from a snapshot.</summary>
     public bool HasState { get; private set; } = true;
@@ -66,11 +58,6 @@ internal sealed class StateMachineProxy(
     /// <summary>The index by which the last large upload was completed or discarded; 0 if there was none.</summary>
     public long LargeUploadEndedAt { get; private set; }
 
-    /// <summary>Whether clients have seen results of this state since the last consistency check.</summary>
-    public bool HasUncheckedResponses => _lastRespondedCommand > (integrity.LastCheck?.Index ?? 0);
-
-    public ReplayCheck ReplayCheck { get; } = new(state);
-
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long LastDispatched { get; private set; }
 
@@ -83,13 +70,13 @@ internal sealed class StateMachineProxy(
     public string? FaultDescription => StoppedAt is { } fault ? $"{fault.Description}. {fault.Remedy}" : null;
 
     /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>
-    public string? StoppedReason => FaultDescription ?? integrity.IsolationReason;
+    public string? StoppedReason => FaultDescription ?? policy.IsolationReason;
 
     /// <summary>
     /// The index up to which clients have received responses. A state machine that has stopped or awaits repair fails
     /// committed commands instead of applying them, so this is then the commit index.
     /// </summary>
-    public long LastResponded => StoppedAt is null && integrity.Isolation is null ? LastApplied : state.CommitIndex;
+    public long LastResponded => StoppedAt is null && policy.Isolation is null ? LastApplied : state.CommitIndex;
 
     /// <summary>
     /// Whether committed entries are withheld from the state machine because the log has a request to skip one of them that
@@ -98,7 +85,7 @@ internal sealed class StateMachineProxy(
     public bool IsBlockedBySkip => state.Log.Skips.GetApplyLimit(state.CommitIndex) < state.CommitIndex;
 
     /// <summary>Whether the state can catch up with the log without a snapshot from the leader.</summary>
-    public bool CanCatchUpFromLog => HasState || Loading is not null || version.IsUnsupported;
+    public bool CanCatchUpFromLog => HasState || Loading is not null || policy.UnsupportedReason is not null;
 
     /// <summary>The failure of the newest snapshot since the last successful load; null if there is none.</summary>
     public StateLoadFailed? LoadFailure { get; private set; }
@@ -114,9 +101,9 @@ internal sealed class StateMachineProxy(
     {
         get
         {
-            if (version.IsUnsupported)
+            if (policy.UnsupportedReason is { } unsupported)
             {
-                return version.UnsupportedReason;
+                return unsupported;
             }
 
             if (DefersDownload && Loading is null)
@@ -150,11 +137,8 @@ internal sealed class StateMachineProxy(
         }
     }
 
-    /// <summary>Measures whether this replica keeps up with the others.</summary>
-    public ApplyLag Lag { get; } = new(state);
-
     /// <summary>Whether committed entries of the log with which the node started have yet to be applied.</summary>
-    public bool IsReplaying => LastApplied < Math.Min(_replayEnd, state.CommitIndex) || LastApplied < ReplayCheck.Expected?.Index;
+    public bool IsReplaying => LastApplied < Math.Min(_replayEnd, state.CommitIndex) || LastApplied < _expected?.Index;
 
     /// <summary>Records that the node has read its log.</summary>
     public void OnRecovered() => _replayEnd = state.Log.LastIndex;
@@ -164,7 +148,6 @@ internal sealed class StateMachineProxy(
     {
         var settings = state.Settings;
         IsOpening = created.IsDurable;
-        ReplayCheck.LastStop = created.LastStop;
         Profile = Profile with
         {
             Contract = created.Contract,
@@ -204,7 +187,7 @@ internal sealed class StateMachineProxy(
 
         ProgressAt = state.Now;
         Applied = applied;
-        Lag.OnApplied(applied.Index);
+        policy.OnApplied(applied.Index);
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.CompactTo(applied.Index);
     }
@@ -224,12 +207,11 @@ internal sealed class StateMachineProxy(
             }
 
             var skips = state.Log.Skips;
-            var limit = version.ApplyLimit(skips.GetApplyLimit(state.CommitIndex));
+            var limit = policy.GetApplyLimit(skips.GetApplyLimit(state.CommitIndex));
             LastDispatched = Math.Max(LastDispatched, limit);
             if (Profile.ReplaysCommands)
             {
-                NoteResponses(replies);
-                ReplayCheck.OnDispatching(limit, hasCaughtUp: Lag.IsMeasured || state.Role == RaftRole.Leader);
+                _expected = policy.OnDispatching(limit, replies);
             }
 
             output.TellStateMachine(new ApplyCommitted(state.Log.View, limit, replies)
@@ -237,10 +219,10 @@ internal sealed class StateMachineProxy(
                 Skips = skips.Committed(state.CommitIndex),
                 Group = state.Identity.Group,
                 Journal = state.Identity.Journal,
-                Expected = ReplayCheck.Expected,
+                Expected = _expected,
             });
         }
-        else if (integrity.Isolation is { } isolation)
+        else if (policy.Isolation is { } isolation)
         {
             foreach (var pending in replies)
             {
@@ -260,8 +242,8 @@ internal sealed class StateMachineProxy(
         HasState = false;
         Loading = snapshot;
         _loadStartedAt = state.Now;
-        ReplayCheck.Restart(snapshot.Index);
-        if (version.Supports(snapshot))
+        _expected = null;
+        if (policy.TryBeginLoad(snapshot))
         {
             output.TellStateMachine(new LoadState(snapshot, libraryOnly));
         }
@@ -283,12 +265,7 @@ internal sealed class StateMachineProxy(
         }
 
         output.Logger.Info("{Server} loaded the snapshot at index {Index}", state.Name, snapshot.Index);
-        if (integrity.Isolation is not null)
-        {
-            output.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
-            integrity.OnRepaired();
-        }
-
+        policy.OnLoaded();
         Loading = null;
         HasState = true;
         LoadFailure = null;
@@ -321,57 +298,14 @@ internal sealed class StateMachineProxy(
     }
 
     /// <summary>Records that the state machine applies no more entries in this incarnation.</summary>
-    public void StopAt(StateMachineFault fault)
-    {
-        StoppedAt = fault;
-        integrity.ReplayProblem = fault.IsOfReplayCheck ? FaultDescription : null;
-    }
+    public void StopAt(StateMachineFault fault) => StoppedAt = fault;
 
-    /// <summary>
-    /// Records that the state machine has stopped using its state, which is damaged or has diverged, until the leader's state
-    /// replaces it.
-    /// </summary>
-    public void Isolate(StateIsolated isolation)
-    {
-        integrity.OnIsolated(isolation);
-        HasState = false;
-    }
-
-    /// <summary>Records that there is no state, and nothing local to rebuild it from.</summary>
+    /// <summary>Records that there is no usable state, and nothing local to rebuild it from.</summary>
     public void MarkStateMissing() => HasState = false;
 
-    /// <summary>Queries the state machine's version once, if it is not known to support the group's version.</summary>
-    public void QueryVersionIfUnsupported()
+    /// <summary>Loads or dispatches what was withheld, now that the state machine supports its version.</summary>
+    public void Resume()
     {
-        if (version.IsUnsupported && !_hasQueriedVersion)
-        {
-            output.TellStateMachine(GetSupportedVersion.Instance);
-        }
-
-        _hasQueriedVersion = version.IsUnsupported;
-    }
-
-    /// <summary>
-    /// Records the version that the state machine supports, and resumes if it is sufficient. The report can arrive after
-    /// recovery, because the state machine is created asynchronously.
-    /// </summary>
-    public void OnVersionReported(int supported)
-    {
-        var wasUnsupported = version.IsUnsupported;
-        version.SetSupportedVersion(supported);
-        if (version.IsUnsupported)
-        {
-            output.Logger.Error(
-                "{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.UnsupportedReason);
-            return;
-        }
-
-        if (!wasUnsupported)
-        {
-            return;
-        }
-
-        _hasQueriedVersion = false;
         if (_withheld is var (snapshot, libraryOnly))
         {
             _withheld = null;
@@ -389,7 +323,7 @@ internal sealed class StateMachineProxy(
         Invariant.Require(LastApplied <= LastDispatched && LastDispatched <= state.CommitIndex);
         if (HasState)
         {
-            Invariant.Require(Loading is null && integrity.Isolation is null);
+            Invariant.Require(Loading is null && policy.Isolation is null);
         }
     }
 
@@ -401,16 +335,5 @@ internal sealed class StateMachineProxy(
                 + "(docs/operations/troubleshooting.md, Too little memory)"
             : $"its state machine failed to load the leader's copy of {snapshot} ({failed.Reason}). Run a build that can load "
                 + "it; it pauses before the next download";
-    }
-
-    private void NoteResponses(ImmutableArray<PendingReply> replies)
-    {
-        foreach (var reply in replies)
-        {
-            if (state.Log.SlotAt(reply.Index).Kind == EntryKind.Command)
-            {
-                _lastRespondedCommand = reply.Index;
-            }
-        }
     }
 }

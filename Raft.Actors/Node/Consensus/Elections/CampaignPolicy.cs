@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Health;
 
 namespace Raft.Actors.Node.Consensus.Elections;
 
@@ -10,7 +9,7 @@ namespace Raft.Actors.Node.Consensus.Elections;
 /// election out, which is always safe: it is as if its timeout had been longer.
 /// </summary>
 internal sealed class CampaignPolicy(
-    NodeState state, NodeOutput output, LocalHealth health, Campaign campaign, ElectionRateLimiter? limiter)
+    NodeState state, NodeOutput output, IServerHealth health, Campaign campaign, ElectionRateLimiter? limiter)
 {
     // A leader that was lost within this many heartbeat timeouts indicates overload, which more elections would prolong.
     private const int StableLeaderTimeouts = 2;

@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
@@ -11,8 +10,7 @@ namespace Raft.Actors.Node.Consensus.Follower;
 /// The receiver's rules 2 to 5 of AppendEntries (figure 2). A response is sent only once everything that it asserts is
 /// durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
-internal sealed class AppendEntriesHandler(
-    NodeState state, NodeOutput output, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots)
+internal sealed class AppendEntriesHandler(NodeState state, NodeOutput output, SnapshotCoordinator snapshots)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
 
@@ -45,7 +43,7 @@ internal sealed class AppendEntriesHandler(
         }
 
         if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == state.Log.LastIndex + 1
-            && IsOverLogLimit(append.Entries.AsSpan()[match.KnownEntries..]))
+            && snapshots.IsOverLogLimit(append.Entries.AsSpan()[match.KnownEntries..]))
         {
             DropEntries(append, match.KnownEntries);
             return;
@@ -82,34 +80,6 @@ internal sealed class AppendEntriesHandler(
         {
             state.Append(append.Entries[i]);
         }
-    }
-
-    /// <summary>
-    /// Returns whether to reject new entries because the log is full and a snapshot will compact it. If no entry after the
-    /// last snapshot is known to be committed, as after a restart of the whole group, no snapshot is possible and only new
-    /// entries can advance the commit index. They are then accepted; the leader's own log limit bounds them.
-    /// </summary>
-    /// <remarks>
-    /// A server whose state machine has stopped at a faulty entry accepts twice the limit. It needs the skip entry, which comes
-    /// after all the entries that the leader accepted before its own state machine stopped. Such a server always accepts entries
-    /// that do not come from clients, because elections may have added many of them before the skip entry. The same holds while
-    /// an unchecked replay forbids snapshots.
-    /// </remarks>
-    private bool IsOverLogLimit(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null && !machine.ReplayCheck.IsPending
-        ? state.IsLogFull && (snapshots.NeedsLeaderSnapshot || state.CommitIndex > retained.NewestIndex)
-        : state.HasLogReachedLimitTimes(2) && HasClientEntry(entries);
-
-    private static bool HasClientEntry(ReadOnlySpan<LogEntry> entries)
-    {
-        foreach (var entry in entries)
-        {
-            if (!entry.IsControlEntry)
-            {
-                return true;
-            }
-        }
-
-        return false;
     }
 
     /// <summary>

@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Consensus.Applying;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Health;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Consensus.Follower;
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Consensus.Follower;
 /// enough.
 /// </summary>
 internal sealed class FollowerReadHandler(
-    NodeState state, NodeOutput output, StateMachineProxy machine, LocalHealth health, QueryDispatcher queries,
+    NodeState state, NodeOutput output, StateMachineProxy machine, IServerHealth health, QueryDispatcher queries,
     long firstSequence)
 {
     // Sequence numbers start at a random value, so that a read index response cannot be forged.
@@ -46,9 +46,9 @@ internal sealed class FollowerReadHandler(
             return;
         }
 
-        if (health.StateMachine.IsBlockedAlone(state.Settings.MaxLag))
+        if (health.BlockedReason is { } blocked)
         {
-            output.Reply(new Unavailable(health.LagReason ?? "its state machine was blocked"));
+            output.Reply(new Unavailable(blocked));
             return;
         }
 

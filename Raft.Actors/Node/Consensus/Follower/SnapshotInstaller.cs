@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Repair;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
 
@@ -24,10 +23,10 @@ namespace Raft.Actors.Node.Consensus.Follower;
 /// <item>6, keep a log that has the snapshot's last entry: <see cref="AlreadyCovers"/>, usually at the first chunk.</item>
 /// <item>8, reset the state machine: <see cref="OnInstalled"/>.</item>
 /// </list>
-/// <see cref="ReceivedState"/> has our additions to the paper: the repair of a damaged state, and a state that is on disk.
+/// <see cref="IStateReceiver"/> has our additions to the paper: the repair of a damaged state, and a state that is on disk.
 /// </remarks>
 internal sealed class SnapshotInstaller(
-    NodeState state, NodeOutput output, RetainedSnapshots retained, SnapshotCoordinator snapshots, ReceivedState receivedState,
+    NodeState state, NodeOutput output, RetainedSnapshots retained, SnapshotCoordinator snapshots, IStateReceiver receivedState,
     ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.

@@ -1,13 +1,7 @@
-using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services;
-using Raft.Actors.Node.Services.Clocks;
-using Raft.Actors.Node.Services.Health;
-using Raft.Actors.Node.Services.Restore;
-using Raft.Actors.Node.Services.Transactions;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
@@ -17,12 +11,11 @@ namespace Raft.Actors.Node.Consensus.Leader;
 
 /// <summary>
 /// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.
-/// <see cref="ProposalValidator"/> decides whether it is valid.
+/// The <see cref="IRequestPolicy"/> decides whether it is valid.
 /// </summary>
 internal sealed class AdmissionController(
-    NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, LeaderPhase phase,
-    ProposalQueue proposals, ProposalValidator validator, EvaluationQueue evaluation, SnapshotCoordinator snapshots,
-    ClockRecorder clocks)
+    NodeState state, NodeOutput output, LeaderState leadership, ProposalQueue proposals, SnapshotCoordinator snapshots,
+    IRequestPolicy policy)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -30,24 +23,18 @@ internal sealed class AdmissionController(
     private TimeSpan _deadline;
     private bool _awaitsCapabilities;
 
-    public LoadShedder Shedder { get; } = new(state, output, machine.Shared.Busy, proposals);
-
     /// <summary>Proposes a client's command for the log. hashicorp/raft: <c>Apply</c>.</summary>
     /// <param name="apply">The command, as <see cref="RequestEncoder"/> returns it.</param>
     /// <param name="isTimed">Whether it is the state machine's own timed command.</param>
     public void Propose(Apply apply, bool isTimed = false)
     {
-        if (!validator.TryCreateProposal(apply, isTimed, out var proposal, out var refusal))
+        if (policy.TryCreateProposal(apply, isTimed, out var proposal, out var refusal))
         {
-            Refuse(output.Sender, refusal);
-        }
-        else if (!isTimed && Shedder.GetRefusal(proposal) is { } overload)
-        {
-            Refuse(output.Sender, overload);
+            Propose(proposal, apply.EnqueueTimeout);
         }
         else
         {
-            Propose(proposal, apply.EnqueueTimeout);
+            Refuse(output.Sender, refusal);
         }
     }
 
@@ -60,18 +47,18 @@ internal sealed class AdmissionController(
         timeout = timeout < MaxEnqueueTimeout ? timeout : MaxEnqueueTimeout;
 
         // The clocks take one round trip, which is no overload, so even a command that would not wait for room waits for them.
-        var awaitsClocks = clocks.IsAwaited;
+        var awaitsClocks = policy.HoldsProposals;
         timeout = awaitsClocks && timeout < state.Settings.ElectionTimeout ? state.Settings.ElectionTimeout : timeout;
-        if (proposals.HasCapacityFor(proposal) && !state.IsLogFull && CanValidateTypes(proposal) && !awaitsClocks)
+        if (proposals.HasCapacityFor(proposal) && !state.IsLogFull && !policy.AwaitsCapabilities(proposal) && !awaitsClocks)
         {
             Accept(proposal);
         }
         else if (timeout > TimeSpan.Zero && proposals.TryEnqueue(proposal, state.Now, timeout))
         {
-            _awaitsCapabilities |= !CanValidateTypes(proposal);
+            _awaitsCapabilities |= policy.AwaitsCapabilities(proposal);
             ScheduleDeadline(state.Now + timeout);
         }
-        else if (!CanValidateTypes(proposal))
+        else if (policy.AwaitsCapabilities(proposal))
         {
             Refuse(
                 proposal.Client,
@@ -90,18 +77,11 @@ internal sealed class AdmissionController(
     /// </summary>
     public void Accept(Proposal proposal)
     {
-        if (validator.GetRejection(proposal) is { } refusal)
+        if (policy.GetRejection(proposal) is { } refusal)
         {
             Refuse(proposal.Client, refusal);
-            return;
         }
-
-        // A skip is for a state machine that has stopped, and a check may have to repair one, so neither can wait for it.
-        if (machine.Profile.HasTransactions && proposal.Kind is not (EntryKind.SkipEntry or EntryKind.StartCheck))
-        {
-            evaluation.Add(proposal);
-        }
-        else
+        else if (!policy.TryEvaluate(proposal))
         {
             Append(proposal, state.Now);
         }
@@ -111,16 +91,10 @@ internal sealed class AdmissionController(
     /// Appends the entry to the leader's log (figure 2, leaders), and remembers who waits for its result. The node's next flush
     /// writes and replicates it (RaftNode.Settle.cs). hashicorp/raft does all that in <c>dispatchLogs</c>.
     /// </summary>
-    private void Append(Proposal proposal, TimeSpan admittedAt)
+    public void Append(Proposal proposal, TimeSpan admittedAt)
     {
-        var completion = proposal.Completion is { } step ? ApplyPhase(step) : null;
-        var data = completion is null ? proposal.Data : RestoreFormat.Encode(completion);
-        var entry = NewEntry(proposal.Kind, data, completion is null ? proposal.Extensions : clocks.Encode(), proposal.Session);
-        if (proposal.Kind is EntryKind.Command or EntryKind.Transaction || completion is { IsChecked: true })
-        {
-            phase.OnWrite(entry.Index);
-        }
-
+        var (data, extensions) = policy.OnAppending(proposal);
+        var entry = leadership.NewEntry(proposal.Kind, data, extensions, proposal.Session);
         proposals.Accept(entry.Index, proposal, admittedAt);
         if (proposal.TraceParent is { } traceParent)
         {
@@ -132,28 +106,12 @@ internal sealed class AdmissionController(
         }
     }
 
-    /// <summary>
-    /// Turns the last step of a restore into one that changes nothing, unless the phase allows it now. It is appended either way,
-    /// because only the log knows whether an earlier attempt has succeeded.
-    /// </summary>
-    private CompleteRestore ApplyPhase(CompleteRestore step) =>
-        step with { IsChecked = step.IsChecked && PhaseRules.MayComplete(phase.Current, step, phase.LastWrite) };
-
     private void AppendTraced(LogEntry entry, string traceParent)
     {
         var since = state.Now;
         state.Append(entry with { TraceParent = traceParent });
         state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));
     }
-
-    /// <summary>Creates the next log entry without appending it.</summary>
-    public LogEntry NewEntry(
-        EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
-        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Timestamp)
-        {
-            Session = session,
-            ClockOffset = leadership.ClockOffset,
-        };
 
     /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
     public void Propose(ApplyBarrier barrier) =>
@@ -187,82 +145,17 @@ internal sealed class AdmissionController(
         }
     }
 
-    /// <summary>Appends the evaluator's output, in order.</summary>
-    public void OnEvaluated(ProposalsEvaluated evaluated)
-    {
-        if (!evaluation.IsCurrent(evaluated.Round))
-        {
-            return;
-        }
-
-        foreach (var (transaction, refusal) in evaluated.Proposals)
-        {
-            var (proposal, admittedAt) = proposals.EndEvaluation();
-            if (refusal is Overloaded { Cause: not OverloadCause.Limit } overload)
-            {
-                Shedder.OnShed(overload);
-                Refuse(proposal.Client, overload);
-            }
-            else if (refusal is not null)
-            {
-                Refuse(proposal.Client, MakeRetryableIfEarly(refusal));
-            }
-            else if (transaction is not null && FindLackOfRoom(proposal) is { } full)
-            {
-                // The later handlers have seen this transaction's writes.
-                Refuse(proposal.Client, full);
-                proposals.TakeEvaluating().ForEach(client => Refuse(client, CreateOverloaded()));
-                return;
-            }
-            else if (transaction is { } data)
-            {
-                Append(proposal with { Kind = EntryKind.Transaction, Data = data, Decoded = null }, admittedAt);
-            }
-            else
-            {
-                Append(proposal, admittedAt);
-            }
-        }
-
-        if (evaluated.MustDrain)
-        {
-            output.TellStateMachine(new DrainUpTo(evaluated.Round, state.Log.LastIndex));
-        }
-    }
-
-    /// <summary>
-    /// Appends an empty entry if the evaluator is silent although no handler runs, for example because its dispatcher is starved.
-    /// Otherwise no follower could get ahead, and this leader would never learn that it is blocked and must give way.
-    /// </summary>
-    public void ProbeIfEvaluationStalls()
-    {
-        var isStalled = state.Now - proposals.EvaluatingSince > state.Settings.MaxLag / 10;
-        if (isStalled && !machine.Shared.Busy.IsEvaluating && machine.LastApplied == state.Log.LastIndex)
-        {
-            state.Append(NewEntry(EntryKind.Barrier, EncodedPayload.None));
-        }
-    }
-
-    /// <summary>Checks the log and the disks again, because thousands of small commands may each write a megabyte.</summary>
-    private RaftFailure? FindLackOfRoom(Proposal proposal) =>
-        state.IsLogFull ? CreateOverloaded() : validator.GetDiskRejection(proposal);
-
-    private Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now))
+    /// <summary>Creates the refusal of a proposal for which there is no room.</summary>
+    public Overloaded CreateOverloaded() => new(proposals.InFlight, proposals.RetryAfter(state.Now))
     {
         Reason = snapshots.FullLogReason is { } reason ? $"leader {state.Self} accepts no commands: {reason}" : null,
     };
-
-    /// <summary>A new leader needs a moment to raise the group's version, and a client would not wait for that.</summary>
-    private RaftFailure MakeRetryableIfEarly(RaftFailure refusal) =>
-        refusal is CommandNotSupported && state.Now - leadership.StartedAt < state.Settings.ElectionTimeout
-            ? new Unavailable(refusal.Message)
-            : refusal;
 
     /// <summary>Admits waiting proposals in order, as far as capacity allows.</summary>
     public void AcceptWaiting()
     {
         while (proposals.MayAdmitWaiting && !state.IsLogFull && (!_awaitsCapabilities || leadership.HasQuorumResponded)
-            && !clocks.IsAwaited && proposals.TryTakeWaiting(out var proposal))
+            && !policy.HoldsProposals && proposals.TryTakeWaiting(out var proposal))
         {
             Accept(proposal);
         }
@@ -291,9 +184,6 @@ internal sealed class AdmissionController(
 
     private void ProposeSession(EntryKind kind, CommandSession session) =>
         Propose(new Proposal(kind, EncodedPayload.None, default, output.Sender) { Session = session }, enqueueTimeout: null);
-
-    private bool CanValidateTypes(Proposal proposal) =>
-        !proposal.Data.IsObject || machine.Profile.HasTransactions || leadership.HasQuorumResponded;
 
     /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
     private void ScheduleDeadline(TimeSpan deadline)

@@ -1,10 +1,9 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.Membership;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Integrity;
-using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Replication;
 
@@ -19,8 +18,7 @@ namespace Raft.Actors.Node.Consensus.Leader;
 /// </remarks>
 internal sealed class ConfigurationChanges(
     NodeState state, NodeOutput output, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer, AdmissionController admission, CommandTypeValidator types,
-    ReplicaIntegrity integrity)
+    LeadershipTransferTracker leadershipTransfer, IMemberPolicy policy)
 {
     private PendingChange? _change;
 
@@ -92,7 +90,7 @@ internal sealed class ConfigurationChanges(
             change.Index = state.Log.LastIndex + 1;
         }
 
-        state.Append(admission.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
+        state.Append(leadership.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
         followers.OnConfigurationChanged();
     }
 
@@ -381,39 +379,13 @@ internal sealed class ConfigurationChanges(
         request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, CanStoreEntries);
 
     /// <summary>Returns a rejection reason if the change would take away the voter from which the others are repaired.</summary>
-    private string? CheckLastState(MembershipRequest request, Configuration next)
-    {
-        if (request.Force || !RemovesVoter(request, next))
-        {
-            return null;
-        }
-
-        var isChosen = integrity.Check is { } check && check.Source == request.Server && integrity.Dispute?.Index < check.Index;
-        return isChosen || (HasState(request.Server) && next.Voters.All(voter => !HasState(voter) || LacksSnapshotSource(voter)))
-            ? $"server {request.Server} has the only state from which the other voters can be repaired; wait until they are"
-            : null;
-
-        bool HasState(ServerId voter) =>
-            (voter == state.Self ? integrity.Report : followers.Find(voter)?.Report)?.IsolatedAt is null
-            && integrity.LastCheck?.Replicas.Any(
-                replica => replica.ServerId == voter && replica.Outcome == ReplicaOutcome.Outvoted) != true;
-    }
+    private string? CheckLastState(MembershipRequest request, Configuration next) =>
+        request.Force || !RemovesVoter(request, next) ? null : policy.CheckRemoval(request.Server, next);
 
     private bool RemovesVoter(MembershipRequest request, Configuration next) =>
         state.Configuration.IsVoter(request.Server) && !next.IsVoter(request.Server);
 
-    // During a dispute, a voter that lags may be denied the snapshot that it needs. A quorum that depended on it could commit
-    // nothing, not even the check that ends the dispute.
-    private bool CanStoreEntries(ServerId voter) =>
-        IsHealthy(voter)
-        && !LacksSnapshotSource(voter)
-        && (followers.Find(voter) is not { } follower
-            || followers.MatchIndexOf(follower) >= state.CommitIndex
-            || !integrity.IsDisputedBy(voter, followers.JournalOf(follower)));
-
-    // A leader whose own state awaits a repair has no snapshot to send.
-    private bool LacksSnapshotSource(ServerId voter) =>
-        !integrity.IsTrusted && followers.Find(voter) is { } follower && followers.MatchIndexOf(follower) < state.Log.BaseIndex;
+    private bool CanStoreEntries(ServerId voter) => IsHealthy(voter) && policy.CanCatchUp(voter);
 
     /// <summary>
     /// Returns whether a voter responds to heartbeats with the journal recorded in the configuration. The leader always
@@ -471,23 +443,7 @@ internal sealed class ConfigurationChanges(
             return "it responds with a different journal than the one that caught up";
         }
 
-        if (follower.NotServing is { } reason)
-        {
-            return $"it is not serving clients: {reason}";
-        }
-
-        if ((follower.Capabilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion)
-        {
-            return $"its state machine supports version {follower.Capabilities?.StateMachineVersion ?? 0}, but the group's "
-                + $"command version is {state.Configuration.StateMachineVersion}";
-        }
-
-        if (follower.Capabilities is { } capabilities)
-        {
-            return types.CheckLogTypes(capabilities, change);
-        }
-
-        return null;
+        return policy.CheckPromotion(follower, change);
     }
 
     private void Complete(IRaftReply response)

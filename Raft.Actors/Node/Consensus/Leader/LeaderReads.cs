@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Consensus.Applying;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Clocks;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Consensus.Leader;
@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Consensus.Leader;
 /// </summary>
 internal sealed class LeaderReads(
     NodeState state, NodeOutput output, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer, QueryDispatcher queries, ClockRecorder clocks)
+    LeadershipTransferTracker leadershipTransfer, QueryDispatcher queries, IRequestPolicy policy)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 
@@ -23,7 +23,7 @@ internal sealed class LeaderReads(
     public bool IsBatching => _waiting is { Count: > 0, NeedsRound: true };
 
     /// <summary>Whether the commit index includes all that earlier leaders have committed, and the current time.</summary>
-    private bool IsCurrent => leadership.Commitment.HasCommittedInTerm && clocks.IsCommitted;
+    private bool IsCurrent => leadership.Commitment.HasCommittedInTerm && !policy.HoldsReads;
 
     /// <summary>
     /// Whether the leader lease is valid, so that no other server can have been elected: a quorum responded so recently that

@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Consensus.Membership;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Consensus.Leader;
@@ -21,8 +20,8 @@ internal sealed partial class LeaderRole
     /// </summary>
     public long? StepDownTerm { get; private set; }
 
-    /// <summary>Whether there are entries, a new commit index, a heartbeat round or admitted proposals to send.</summary>
-    public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue || _evaluation.HasUnsent;
+    /// <summary>Whether there are entries, a new commit index or a heartbeat round to send.</summary>
+    public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue;
 
     /// <summary>Appends the term's no-op entry and starts replication.</summary>
     /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
@@ -32,42 +31,52 @@ internal sealed partial class LeaderRole
             "{Server} became the leader of term {Term}, starting at index {Index}",
             _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
-        if (_state.Configuration.IsWaiting && _state.Init.Status is { NeedsInit: true } waiting)
-        {
-            _output.Logger.Warning("{Server} waits for an operator: {Reason}", _state.Name, waiting.Describe(_state.Self));
-        }
-
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.
-        var noop = Admission.NewEntry(EntryKind.Noop, EncodedPayload.None);
+        var noop = _leadership.NewEntry(EntryKind.Noop, EncodedPayload.None);
         _state.Append(noop with { Timestamp = _leadership.FirstTimestamp });
         LimitCommitToDurable(_state.Journal.DurableIndex);
         Followers.Start();
-        Clocks.Compare();
-        RenewDeliveryLease();
         Reads.TakeOver(pendingReads);
         _leadership.StartTimer(_output.Timers);
     }
 
-    /// <summary>Handles a client's request. Returns false if any server can serve it, as the node then does.</summary>
-    public bool TryHandle(IRaftRequest request) => Drain.TryHold(request) || TryRoute(request, isTimed: false);
+    /// <summary>Returns whether a request needs the leader.</summary>
+    public static bool IsForLeader(IRaftRequest request) =>
+        RequestRules.Of(request).ServedBy is ServedBy.Log or ServedBy.Leader || IsConsistentRead(request);
+
+    /// <summary>Routes or refuses a request. Returns false if it is left to a service, or any server can serve it.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="isTimed">Whether the state machine has sent it, because it is due.</param>
+    public bool TryHandle(IRaftRequest request, bool isTimed = false)
+    {
+        var isEntry = RequestRules.Of(request).ServedBy == ServedBy.Log;
+        var isRead = IsConsistentRead(request);
+        if (isEntry && _leadershipTransfer.IsInProgress)
+        {
+            Admission.Refuse(_output.Sender, _leadershipTransfer.RejectionForNewRequests());
+            return true;
+        }
+
+        if ((isEntry || isRead) && _requestPolicy.FindRefusal(request, isRead) is { } refusal)
+        {
+            _output.Reply(refusal);
+            return true;
+        }
+
+        return TryRoute(request, isTimed);
+    }
 
     /// <summary>Sends the followers the changes that accumulated while the mailbox was drained.</summary>
     public void SendPending()
     {
         Followers.Publish();
         Reads.BeginRoundIfDue();
-        _evaluation.Send();
     }
 
     /// <summary>Appends what has been waiting for its turn. TimeoutNow comes last, because its target needs it all.</summary>
     public void AppendWaiting()
     {
-        if (_clockRecorder.IsDue(_leadershipTransfer.IsInProgress))
-        {
-            _state.Append(Admission.NewEntry(EntryKind.Barrier, EncodedPayload.None, _clockRecorder.Record()));
-        }
-
         Admission.AcceptWaiting();
         Changes.ResumeIfQuorumChecked();
         Changes.PromoteIfCaughtUp();
@@ -109,23 +118,20 @@ internal sealed partial class LeaderRole
     public void CommitIfDue() => _state.CommitUpTo(_leadership.Commitment.CommitIndex);
 
     /// <summary>Records contact with a follower, which extends the leader lease and confirms reads.</summary>
-    public void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
+    /// <returns>Whether the follower counts toward the quorum.</returns>
+    public bool OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
     {
         var header = acknowledged.Header;
         Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
-        if (acknowledged.LowDisk is not null)
-        {
-            _pauses.Update(_disks.IsClosed);
-        }
-
-        Clocks.OnHeartbeatAcknowledged(acknowledged);
         _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
         if (JournalIdentityCheck.CountsTowardQuorum(_state, _output, header))
         {
             _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
-            RenewDeliveryLease();
             Reads.OnRoundAcknowledged(header.From, acknowledged.Round);
+            return true;
         }
+
+        return false;
     }
 
     /// <summary>Steps down because a follower's response had a later term (figure 2, all servers).</summary>
@@ -189,19 +195,22 @@ internal sealed partial class LeaderRole
         }
     }
 
-    /// <summary>
-    /// Ends the leadership and fails the pending requests. Uncommitted commands have an unknown outcome; queued commands and
-    /// reads were definitely not applied. The state machine still responds to committed commands.
-    /// </summary>
-    public void End()
+    /// <summary>Stops acting as the leader. <see cref="FailPending"/> must follow.</summary>
+    public void Stop()
     {
-        var term = _leadership.Term;
         _output.Timers.Cancel(NodeTick.Leadership);
         _output.Timers.Cancel(NodeTick.EnqueueDeadline);
-        _output.Timers.Cancel(NodeTick.Check);
         _machine.Shared.DeliveryLease.Revoke();
         Followers.StopAll();
-        Drain.Finish();
+    }
+
+    /// <summary>
+    /// Fails the pending requests. Uncommitted commands have an unknown outcome; queued commands and reads were definitely not
+    /// applied. The state machine still responds to committed commands.
+    /// </summary>
+    public void FailPending()
+    {
+        var term = _leadership.Term;
         foreach (var pending in _proposals.TakeUncommitted())
         {
             _output.Tell(pending.Client, new LeadershipLost(pending.Index, term));
@@ -216,94 +225,39 @@ internal sealed partial class LeaderRole
         Reads.RefuseAll(new LeadershipLost(0, term));
     }
 
-    /// <summary>Routes or refuses a request. It is timed if the state machine has sent it, because it is due.</summary>
+    private static bool IsConsistentRead(IRaftRequest request) => request is Read { Consistency: not ReadConsistency.Stale };
+
     private bool TryRoute(IRaftRequest request, bool isTimed)
-    {
-        var servedBy = RequestRules.Of(request).ServedBy;
-        var isEntry = servedBy == ServedBy.Log;
-        var isRead = request is Read { Consistency: not ReadConsistency.Stale };
-        if (!isEntry && !isRead && servedBy != ServedBy.Leader)
-        {
-            return false;
-        }
-
-        if (isEntry && _leadershipTransfer.IsInProgress)
-        {
-            Admission.Refuse(_output.Sender, _leadershipTransfer.RejectionForNewRequests());
-        }
-        else if ((isEntry || isRead) && _machine.StoppedReason is { } stopped && request is not SkipEntry)
-        {
-            _output.Reply(new Unavailable(stopped));
-        }
-        else if (isRead && Phase.FindRefusal(GroupAction.Read) is { } waits)
-        {
-            _output.Reply(waits);
-        }
-        else
-        {
-            Route(request, isTimed);
-        }
-
-        return true;
-    }
-
-    private void Route(IRaftRequest request, bool isTimed)
     {
         switch (request)
         {
-            case Apply apply when !isTimed && Levels.RaiseFor(apply) is { } refusal:
-                Admission.Refuse(_output.Sender, refusal);
-                break;
             case Apply apply:
                 Admission.Propose(apply, isTimed);
-                break;
-            case Read read:
+                return true;
+            case Read read when IsConsistentRead(read):
                 Reads.OnRead(read, PendingRead.Of(read, _output.Sender, _state.Now, _state.Settings.Reads));
-                break;
+                return true;
             case VerifyLeader:
                 Reads.EnqueueForConfirmation(
                     new PendingRead(null, _output.Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout));
-                break;
+                return true;
             case ApplyBarrier barrier:
                 Admission.Propose(barrier);
-                break;
-            case FinishUpgrade when Levels.Finish() is { } refusal:
-                _output.Reply(refusal);
-                break;
-            case FinishUpgrade:
-                // The barrier follows the level's entry, so its response proves that the level is committed.
-                Admission.Propose(new ApplyBarrier());
-                break;
+                return true;
             case MembershipRequest change:
                 Changes.OnRequest(change);
-                break;
-            case ChangePhase change:
-                _phaseChanges.OnRequest(change);
-                break;
+                return true;
             case TransferLeadership transfer:
                 TransferInitiator.OnTransferRequest(transfer);
-                break;
+                return true;
             case RegisterSession or KeepSessionAlive or CloseSession:
                 Admission.ProposeSession(request);
-                break;
+                return true;
             case EraseResults erase:
                 Admission.Propose(erase);
-                break;
-            case RestoreRequest restore:
-                _restores.Propose(restore, Admission, _leadership.Commitment.HasCommittedInTerm);
-                break;
-            case SkipEntry skip:
-                _skips.OnRequest(skip);
-                break;
-            case WitnessState witness:
-                Checks.OnRequest(witness);
-                break;
-            case VerifyReplicas verify:
-                Checks.OnRequest(verify);
-                break;
+                return true;
             default:
-                _output.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
-                break;
+                return false;
         }
     }
 

@@ -1,5 +1,6 @@
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Log;
 
@@ -22,14 +23,14 @@ internal sealed class LeaderState
     /// <param name="state">The node's state.</param>
     /// <param name="wallClock">The server's wall clock time.</param>
     /// <param name="snapshotTimestamp">The timestamp of the newest snapshot, which stands in for compacted entries.</param>
-    public LeaderState(NodeState state, DateTimeOffset wallClock, long snapshotTimestamp)
+    /// <param name="unrecorded">The time since the log's last entry that counts toward log time.</param>
+    public LeaderState(NodeState state, DateTimeOffset wallClock, long snapshotTimestamp, TimeSpan unrecorded)
     {
         _state = state;
         Term = state.Term;
         StartedAt = state.Now;
         var log = state.Log;
         var lastTimestamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
-        var unrecorded = state.UnrecordedTime.Measure(state);
         _clock = new LogClock(wallClock, Math.Max(lastTimestamp, snapshotTimestamp), state.Now + state.SkippedTime(), unrecorded);
         Commitment = new Commitment(state.Configuration.Voters, log.LastIndex + 1, state.CommitIndex);
         Lease = new LeaderLease(state.Self, state.Now);
@@ -77,6 +78,15 @@ internal sealed class LeaderState
 
     /// <summary>The <see cref="LogEntry.ClockOffset"/> for an entry that is appended now.</summary>
     public long? ClockOffset { get; set; }
+
+    /// <summary>Creates the next log entry without appending it.</summary>
+    public LogEntry NewEntry(
+        EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
+        new(_state.Log.LastIndex + 1, _state.Term, kind, data, extensions, Timestamp)
+        {
+            Session = session,
+            ClockOffset = ClockOffset,
+        };
 
     /// <summary>
     /// Starts the leader's periodic check of its quorum contact, journal and members, which runs at the heartbeat interval.

@@ -3,7 +3,6 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Integrity;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
 
@@ -14,7 +13,7 @@ namespace Raft.Actors.Node.Consensus.Leader;
 /// entries.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    NodeState state, NodeOutput output, ReplicaIntegrity integrity, LeaderState leadership, Followers followers,
+    NodeState state, NodeOutput output, IMemberPolicy policy, LeaderState leadership, Followers followers,
     RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
 {
     /// <summary>Starts sending a snapshot to a follower that needs one, if a suitable snapshot exists.</summary>
@@ -27,12 +26,8 @@ internal sealed class SnapshotTransfers(
 
         var isolatedAt = follower.Report?.IsolatedAt;
         var isTooOld = retained.Newest is null || retained.NewestIndex < isolatedAt;
-
-        // A leader whose state is damaged verifies what it sends, so it may still catch up a lagging follower. It does not
-        // try to repair another replica, because that transfer would probably fail halfway.
-        var maySend = !integrity.IsIsolated && (integrity.IsTrusted || isolatedAt is null);
-        follower.IsSnapshotWithheld = IsWithheld(follower);
-        if (isTooOld || !maySend || follower.IsSnapshotWithheld || state.Now < follower.NoTransferBefore)
+        var maySend = policy.MaySendSnapshot(follower);
+        if (isTooOld || !maySend || state.Now < follower.NoTransferBefore)
         {
             if (isTooOld)
             {
@@ -121,23 +116,6 @@ internal sealed class SnapshotTransfers(
         {
             follower.CatchUpFrom = replicatedIndex >= compaction.CompactableIndex ? null : replicatedIndex;
         }
-    }
-
-    private bool IsWithheld(FollowerActors follower)
-    {
-        // A follower that still replicates the log asks for a snapshot only if it has no usable state.
-        var isWithheld = !(follower.Progress?.MatchIndex >= state.Log.BaseIndex)
-            && integrity.IsDisputedBy(follower.Server.Id, followers.JournalOf(follower));
-        if (isWithheld && output.ShouldLog(follower.Server.Id, nameof(IsWithheld)))
-        {
-            output.Logger.Warning(
-                "{Server} withheld its snapshot from {Follower}, whose state may be the only correct one: {Dispute}",
-                state.Name,
-                follower.Server.Id,
-                integrity.Dispute!.Summary);
-        }
-
-        return isWithheld;
     }
 
     private void Begin(FollowerActors follower, StoredSnapshot snapshot)

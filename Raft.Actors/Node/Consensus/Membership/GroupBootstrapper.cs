@@ -12,7 +12,10 @@ namespace Raft.Actors.Node.Consensus.Membership;
 /// voter to confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once
 /// it has all votes, the coordinator derives the group's identity and writes the first entry.
 /// </summary>
-internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
+/// <param name="state">The node's state.</param>
+/// <param name="output">The node's output.</param>
+/// <param name="needsInit">Returns whether a new group waits for an operator's <c>init</c>; null while that is undecided.</param>
+internal sealed class GroupBootstrapper(NodeState state, NodeOutput output, Func<bool?> needsInit)
 {
     private const long BootstrapTerm = TermLimits.BootstrapTerm;
     private const long FirstEntry = 1;
@@ -36,9 +39,9 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
     /// <summary>Whether this server has never been part of a group, apart from casting a bootstrap vote.</summary>
     public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= BootstrapTerm;
 
-    private bool MustWait => state.Settings.IsLogArchived || state.Init.NeedsInit != false;
+    private bool MustWait => state.Settings.IsLogArchived || needsInit() != false;
 
-    private bool IsUndecided => state.Now < _listensUntil || state.Init.NeedsInit is null;
+    private bool IsUndecided => state.Now < _listensUntil || needsInit() is null;
 
     /// <summary>Delays this server's part in a bootstrap by the longest time between two campaigns of a survivor.</summary>
     public void ListenForSurvivors() => _listensUntil = state.Now + (2 * state.Settings.ElectionTimeout);
@@ -213,7 +216,7 @@ internal sealed class GroupBootstrapper(NodeState state, NodeOutput output)
                 return "it listens for servers of an existing group before it bootstraps a new one";
             }
 
-            if (state.Init.NeedsInit is null)
+            if (needsInit() is null)
             {
                 return "it waits until the process's other groups have read their journals";
             }

@@ -1,5 +1,4 @@
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Consensus.Proposals;
@@ -448,3 +447,6 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
         public TimeSpan CommittedAt { get; init; }
     }
 }
+
+/// <summary>The result of <see cref="IDiskReserveRule"/> for one command, or the message of its exception.</summary>
+internal readonly record struct DiskReserveAccess(bool IsAllowed, string? Error = null);

@@ -3,7 +3,6 @@ using Akka.Persistence;
 using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Integrity;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Snapshots;
 
@@ -14,7 +13,7 @@ namespace Raft.Actors.Node.Consensus.Snapshots;
 /// from the journal in the background.
 /// </summary>
 internal sealed class LogCompactor(
-    NodeState state, NodeOutput output, RetainedSnapshots retained, StateMachineProxy machine, ReplicaIntegrity integrity)
+    NodeState state, NodeOutput output, RetainedSnapshots retained, StateMachineProxy machine, ILogPolicy policy)
 {
     private readonly CompactionPlanner _planner = new(state.Settings.Snapshots.MaxEventsPerDelete);
     private bool _isDeleting;
@@ -60,9 +59,7 @@ internal sealed class LogCompactor(
             return;
         }
 
-        // A damaged state cannot be sent as a snapshot, so keep the log while there is room: it is the only way to catch up
-        // an intact replica that is behind.
-        if (integrity.Damage is not null && !state.IsLogHalfFull)
+        if (policy.KeepsLog)
         {
             return;
         }
@@ -135,13 +132,7 @@ internal sealed class LogCompactor(
     private long TrailingBoundary(long snapshotIndex)
     {
         var lowest = Math.Max(state.Log.BaseIndex, snapshotIndex - state.Settings.Snapshots.TrailingEntries);
-        var limit = state.Settings.Snapshots.TrailingBytes;
-        if (state.Disk.Shortage is not null)
-        {
-            // Keep enough for the entries in flight. Otherwise healthy followers would need the snapshot.
-            limit = Math.Min(limit, state.Disk.BaseBytes / 16);
-        }
-
+        var limit = policy.TrailingBytes;
         var bytes = 0L;
         var index = snapshotIndex;
         while (index > lowest && (bytes += state.Log.SlotAt(index).Size) <= limit)

@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services.Integrity;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
 
@@ -14,37 +13,30 @@ namespace Raft.Actors.Node.Consensus.Snapshots;
 /// received at a time.
 /// </summary>
 internal sealed class SnapshotCoordinator(
-    NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, RetainedSnapshots retained,
-    ObservationPublisher observations, EarlySnapshotLimiter? limiter = null)
+    NodeState state, NodeOutput output, StateMachineProxy machine, ILogPolicy logPolicy, RetainedSnapshots retained,
+    ObservationPublisher observations)
 {
     private const string UpToDate = "nothing is new since the last one";
-
-    // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
-    private const int EarlySnapshotPauseFactor = 10;
-    private static readonly TimeSpan MinEarlySnapshotPause = TimeSpan.FromSeconds(2);
-
-    // The node measures its disk only after a message, so a trial needs a timer.
-    private static readonly TimeSpan TrialTick = TimeSpan.FromMilliseconds(20);
 
     private readonly SnapshotPolicy _policy =
         new(state.Settings.Snapshots, state.Settings.RestartMinBackoff, state.Settings.RestartMaxBackoff);
 
     private readonly List<IActorRef> _waitingClients = [];
     private TimeSpan _startedAt;
-    private long _startedAtIndex;
     private (TimeSpan At, TimeSpan ApplyTime) _view;
-    private TimeSpan _noEarlySnapshotBefore;
-    private long? _turn;
-
-    // A trial is an early snapshot whose estimate does not fit. It is abandoned when less than its margin is free.
-    private (long Number, long Margin)? _trial;
-    private long _abandonedTrialIndex;
+    private TimeSpan? _tick;
     private TimeSpan? _logFullSince;
     private string? _lastFailure;
     private bool _wasLastFailureReceived;
 
     /// <summary>The snapshot being taken or received; null if there is none.</summary>
     public PendingSnapshot? Pending { get; private set; }
+
+    /// <summary>When the last snapshot of this server's own state was begun and completed; null if there is none.</summary>
+    public (TimeSpan StartedAt, TimeSpan EndedAt)? LastTaken { get; private set; }
+
+    /// <summary>Whether a snapshot could be taken now.</summary>
+    public bool MayTake => machine.StoppedAt is null && GetRejection() is null;
 
     /// <summary>The snapshots up to this number hold erased data, and are not retained beside a newer one.</summary>
     public long DiscardUpTo { get; set; }
@@ -59,7 +51,7 @@ internal sealed class SnapshotCoordinator(
     public bool IsBackingOffFromReceiving => _wasLastFailureReceived && IsBackingOff;
 
     /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
-    public bool NeedsLeaderSnapshot => machine.WantsLeaderSnapshot && Pending is null && !integrity.DefersRepair;
+    public bool NeedsLeaderSnapshot => machine.WantsLeaderSnapshot && Pending is null && !logPolicy.DefersRepair;
 
     /// <summary>
     /// The estimated size of the next snapshot: the newest one, plus the commands since. Those may only have overwritten data, so
@@ -122,7 +114,7 @@ internal sealed class SnapshotCoordinator(
     }
 
     // No hash is agreed during a dispute, and a restart would recompute this side of it, perhaps with the other side's build.
-    private bool IsDisputedStateUnsaved => integrity.Dispute is { } dispute && WouldReplayCommandUpTo(dispute.Index);
+    private bool IsDisputedStateUnsaved => logPolicy.DisputedIndex is { } index && WouldReplayCommandUpTo(index);
 
     // A state on disk replays only what it has not committed itself.
     private bool IsReplayTooLong =>
@@ -162,11 +154,18 @@ internal sealed class SnapshotCoordinator(
         StartTimer();
     }
 
+    /// <summary>Sets the interval of the snapshot timer; null restores the usual one.</summary>
+    public void SetTick(TimeSpan? tick)
+    {
+        _tick = tick;
+        StartTimer();
+    }
+
     private void StartTimer()
     {
         if (state.Settings.Snapshots.IsEnabled)
         {
-            output.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _trial is null ? _policy.Tick : TrialTick);
+            output.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _tick ?? _policy.Tick);
         }
     }
 
@@ -194,8 +193,7 @@ internal sealed class SnapshotCoordinator(
     public void TakeIfDue()
     {
         _logFullSince = state.IsLogFull ? _logFullSince ?? state.Now : null;
-        SuperviseEarlySnapshot();
-        if (machine.StoppedAt is not null || GetRejection() is not null)
+        if (!MayTake)
         {
             return;
         }
@@ -203,39 +201,41 @@ internal sealed class SnapshotCoordinator(
         // After a restore, the newest snapshot has the old state and the upload. It wastes disk space, and a restart would have
         // to build both states again.
         var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex || IsDisputedStateUnsaved;
-        var mayFillDisk = state.Disk.Shortage?.FreeBytes < retained.Newest?.Content.Bytes && !machine.Profile.IsDurable;
+        var mayFillDisk = retained.Newest is { } newest && logPolicy.MayFillDisk(newest.Content.Bytes)
+            && !machine.Profile.IsDurable;
         if (!mayFillDisk && (IsDueByPolicy() || ((isUrgent || IsReplayTooLong) && !IsBackingOff)))
         {
             BeginTaking();
         }
-        else if (state.Disk.Shortage is { } disk && state.Now >= _noEarlySnapshotBefore && !IsBackingOff)
-        {
-            TakeEarly(disk.FreeBytes);
-        }
     }
 
     /// <summary>
-    /// Takes a last snapshot at a graceful stop, if it is quick and shortens the next start. Returns whether one is being taken.
+    /// Returns whether to reject new entries because the log is full and a snapshot will compact it. If no entry after the
+    /// last snapshot is known to be committed, as after a restart of the whole group, no snapshot is possible and only new
+    /// entries can advance the commit index. They are then accepted; the leader's own log limit bounds them.
     /// </summary>
-    /// <param name="timeout">How long the stop may take.</param>
-    /// <param name="avoidsReplay">Whether to take it even if the next start gains no time.</param>
-    public bool TryTakeAtStop(TimeSpan timeout, bool avoidsReplay)
+    /// <remarks>
+    /// A server whose state machine has stopped at a faulty entry accepts twice the limit. It needs the skip entry, which comes
+    /// after all the entries that the leader accepted before its own state machine stopped. Such a server always accepts entries
+    /// that do not come from clients, because elections may have added many of them before the skip entry. The same holds while
+    /// an unchecked replay forbids snapshots.
+    /// </remarks>
+    public bool IsOverLogLimit(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null && !logPolicy.IsReplayUnchecked
+        ? state.IsLogFull && (NeedsLeaderSnapshot || state.CommitIndex > retained.NewestIndex)
+        : state.HasLogReachedLimitTimes(2) && HasClientEntry(entries);
+
+    private static bool HasClientEntry(ReadOnlySpan<LogEntry> entries)
     {
-        var settings = state.Settings.Snapshots;
-        if (!IsQuick(timeout) || machine.Profile.IsDurable || IsBackingOff
-            || !(avoidsReplay || machine.Replay.IsDueAtStop(machine.Applied.ApplyTime, settings.ThresholdApplyTime)))
+        foreach (var entry in entries)
         {
-            return false;
+            if (!entry.IsControlEntry)
+            {
+                return true;
+            }
         }
 
-        TakeIfPossible();
-        return Pending is { IsReceived: false };
+        return false;
     }
-
-    /// <summary>Returns whether a graceful stop with this timeout has the time and the space to write the whole state.</summary>
-    public bool IsQuick(TimeSpan timeout) =>
-        machine.Replay.LoadTime <= timeout / 3 && NextSnapshotBytes <= state.Settings.Snapshots.ThresholdBytes
-        && !machine.IsReplaying && !machine.Lag.IsBehind && !state.IsJournalStalled && state.Disk.Shortage is null;
 
     /// <summary>Returns whether a restart would run any of the commands up to an index again.</summary>
     public bool WouldReplayCommandUpTo(long last)
@@ -255,64 +255,6 @@ internal sealed class SnapshotCoordinator(
     private bool IsDueByPolicy() => machine.Applied.IsStaging
         ? _policy.IsDueWhileStaging(state.Now, state.ExemptLogBytes)
         : _policy.IsDue(machine.LastApplied, state.Now, retained.Newest?.Content.Bytes ?? 0, machine.Replay.LoadTime);
-
-    /// <summary>
-    /// Takes a snapshot to release the log and the deleted data on a low disk. It must leave a margin, because a full disk
-    /// would stop the journal. Deletions raise the estimate although they shrink the state, so only a trial can show whether
-    /// the snapshot fits after them.
-    /// </summary>
-    private void TakeEarly(long free)
-    {
-        var margin = Math.Min(state.Disk.BaseBytes, free) / 2;
-        var fits = NextSnapshotBytes < free - margin;
-
-        // With very little space, a trial could fill the disk between two measurements.
-        if ((!fits && (free < state.Disk.BaseBytes / 4 || machine.LastApplied <= _abandonedTrialIndex))
-            || (limiter is not null && (_turn = limiter.TryAcquire(state.Now)) is null))
-        {
-            return;
-        }
-
-        BeginTaking();
-        if (!fits)
-        {
-            _trial = (Pending!.Number, margin);
-            StartTimer();
-        }
-    }
-
-    /// <summary>Abandons a trial that has reached its margin, and cleans up after an early snapshot has ended.</summary>
-    private void SuperviseEarlySnapshot()
-    {
-        if (_trial is var (number, margin))
-        {
-            if (Pending is { IsStored: false } pending && pending.Number == number && state.Disk.Space?.FreeBytes < margin)
-            {
-                output.Logger.Warning(
-                    "{Server} abandoned a snapshot because less than {Margin} bytes were free; delete more data or enlarge the "
-                    + "disk",
-                    state.Name, margin);
-                Abandon("the disk has no room for the snapshot");
-                _abandonedTrialIndex = _startedAtIndex;
-                PauseEarlySnapshots();
-            }
-
-            if (Pending?.Number != number)
-            {
-                _trial = null;
-                StartTimer();
-            }
-        }
-
-        if (_turn is { } turn && Pending is not { IsReceived: false })
-        {
-            limiter!.Release(turn);
-            _turn = null;
-        }
-    }
-
-    private void PauseEarlySnapshots() =>
-        _noEarlySnapshotBefore = state.Now + MinEarlySnapshotPause + (EarlySnapshotPauseFactor * (state.Now - _startedAt));
 
     /// <summary>
     /// Takes a snapshot to replace damaged files, even if there are no new entries. Respects the backoff after a failure.
@@ -362,7 +304,7 @@ internal sealed class SnapshotCoordinator(
             return stopped;
         }
 
-        if (machine.ReplayCheck.IsPending)
+        if (logPolicy.IsReplayUnchecked)
         {
             return "the replay of the log is not checked yet";
         }
@@ -384,7 +326,6 @@ internal sealed class SnapshotCoordinator(
     {
         var number = Begin(SnapshotOrigin.Taken);
         _startedAt = state.Now;
-        _startedAtIndex = machine.LastApplied;
         state.Journal.WhenDurable(() =>
         {
             if (Pending?.Number == number)
@@ -437,8 +378,7 @@ internal sealed class SnapshotCoordinator(
 
         // Once the log is discarded, the older snapshots are useless, because the entries that follow them are gone. On a low
         // disk they hold the deleted data, and the room that the next snapshot needs.
-        var needsRoom = state.Disk.Shortage is not null
-            || (state.Disk is { BaseBytes: > 0 } disk && disk.Space?.FreeBytes < disk.BaseBytes + snapshot.Content.Bytes);
+        var needsRoom = logPolicy.NeedsRoom(snapshot.Content.Bytes);
         var older = retained.All.Where(stored => stored.Number > DiscardUpTo).Take(state.Settings.Snapshots.Retain - 1);
         ImmutableArray<StoredSnapshot> snapshots = [snapshot, .. discardsLog || needsRoom ? [] : older];
         var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)
@@ -465,7 +405,7 @@ internal sealed class SnapshotCoordinator(
     {
         var index = snapshot.Index;
         var bytes = snapshot.Content.Bytes;
-        PauseEarlySnapshots();
+        LastTaken = (_startedAt, state.Now);
         machine.Replay.OnTaken(_view.ApplyTime, state.Now - _view.At, state.Now);
         output.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);

@@ -1,7 +1,4 @@
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Node.Services.Clocks;
-using Raft.Actors.Node.Services.Disk;
-using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node.Consensus.State;
@@ -22,9 +19,7 @@ internal sealed class NodeState
     private long _snapshotIndex;
 
     /// <summary>Creates the state of a server that has not recovered from its journal yet.</summary>
-    public NodeState(
-        RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random,
-        Func<(long Free, long Total)?>? measureDisk = null)
+    public NodeState(RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random)
     {
         Settings = settings;
         Metrics = metrics;
@@ -33,7 +28,6 @@ internal sealed class NodeState
         Journal = new JournalQueue(settings.Journal.MaxEntriesPerEvent, settings.Journal.MaxBytesPerEvent, metrics);
         Identity = new NodeIdentity(Journal);
         Leader = new LeaderTracker(startedAt: Now);
-        Disk = new DiskReserve(settings.Admission.DiskReserve, measureDisk ?? (static () => null), metrics);
     }
 
     /// <summary>The current settings, which can be reloaded while the node runs.</summary>
@@ -56,9 +50,6 @@ internal sealed class NodeState
 
     /// <summary>The highest <see cref="GroupLevel"/> that this server supports.</summary>
     public int SupportedLevel { get; init; } = GroupLevel.Newest;
-
-    /// <inheritdoc cref="InitRule"/>
-    public InitRule Init { get; init; } = InitRule.Automatic;
 
     /// <summary>This server's id.</summary>
     public ServerId Self => Settings.ServerId;
@@ -110,9 +101,6 @@ internal sealed class NodeState
     /// <summary>The duration of the last journal write, or the age of the one in flight if that is longer.</summary>
     public TimeSpan LatestWriteTime => new(Math.Max(WriteTimes.Last.Ticks, Journal.WriteAge(Now).Ticks));
 
-    /// <summary>The free space and the reserve of this server's disk.</summary>
-    public DiskReserve Disk { get; }
-
     /// <summary>The index of the last entry that is known to be committed.</summary>
     public long CommitIndex { get; private set; }
 
@@ -163,41 +151,12 @@ internal sealed class NodeState
     /// <summary>Whether the log has reached half of its size limit.</summary>
     public bool IsLogHalfFull => LimitedLogBytes >= Settings.Snapshots.EffectiveMaxLogBytes / 2;
 
-    /// <summary>The time since the log's last entry.</summary>
-    public UnrecordedTime UnrecordedTime { get; } = new();
-
     /// <summary>Limits the time that a timeout allows for one journal write. A slower disk counts as failed.</summary>
     public TimeSpan LimitWriteTime(TimeSpan time) => new(Math.Min(time.Ticks, Settings.Journal.StallTimeout.Ticks));
 
     /// <summary>Returns whether the in-memory log has reached a multiple of its size limit.</summary>
     public bool HasLogReachedLimitTimes(int factor) =>
         Settings.Snapshots.IsEnabled && LimitedLogBytes >= factor * Settings.Snapshots.EffectiveMaxLogBytes;
-
-    /// <summary>
-    /// Returns the index that the state must have reached to include every write up to an index that may have been acknowledged.
-    /// It is at least 1, because a state without any entry is no backup.
-    /// </summary>
-    public long FindLastWrite(long upTo)
-    {
-        // The state in memory is the last copy, and nothing can apply this log any more.
-        if (Safety.LostFiles is not null)
-        {
-            return 1;
-        }
-
-        var index = upTo;
-        while (index > Math.Max(CommitIndex, Log.BaseIndex) && index <= Log.LastIndex && !MayBeAcknowledgedWrite(index))
-        {
-            index--;
-        }
-
-        return Math.Max(1, index);
-    }
-
-    // A deposed leader knows that it has acknowledged none of its own entries beyond its commit index.
-    private bool MayBeAcknowledgedWrite(long index) =>
-        Log.SlotAt(index).Kind is EntryKind.Command or EntryKind.Transaction or EntryKind.CompleteRestore or EntryKind.SkipEntry
-        && !Leader.WasLastLeader(Self, Log.TermAt(index)!.Value);
 
     /// <summary>Creates the header of a message to a server, with the current term unless another is given.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>

@@ -3,6 +3,8 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Services.Disk;
+using Raft.Actors.Node.Services.Restore;
 
 namespace Raft.Actors.Node.Services.Archive;
 
@@ -14,7 +16,8 @@ namespace Raft.Actors.Node.Services.Archive;
 /// Only applied entries are archived. They include every acknowledged write, and no command at which the state machine stops
 /// until an operator skips it.
 /// </remarks>
-internal sealed class ArchiveSource(NodeState state, NodeOutput output, StateMachineProxy machine)
+internal sealed class ArchiveSource(
+    NodeState state, NodeOutput output, StateMachineProxy machine, DiskReserve disk, InitRule init)
 {
     private long _retainAfter;
     private long _reads;
@@ -32,7 +35,7 @@ internal sealed class ArchiveSource(NodeState state, NodeOutput output, StateMac
     /// retains all that is left. The compactor limits that, as it does for a follower.
     /// </summary>
     public long? RetainAfter =>
-        state.Settings.IsLogArchived && state.Disk.Shortage is null ? Math.Max(_retainAfter, state.Log.BaseIndex) : null;
+        state.Settings.IsLogArchived && disk.Shortage is null ? Math.Max(_retainAfter, state.Log.BaseIndex) : null;
 
     /// <summary>Returns whether the archive is not known to have the entries up to an index, although it needs them.</summary>
     public bool Lacks(long index) => state.Settings.IsLogArchived && _retainAfter + 1 < index;
@@ -82,7 +85,7 @@ internal sealed class ArchiveSource(NodeState state, NodeOutput output, StateMac
             Staleness = staleness,
             LeaderAddress = isLeader ? null : state.LeaderAddress,
             IsWaiting = state.Configuration.IsWaiting,
-            NeedsInit = state.Configuration.IsWaiting && state.Init.NeedsInit != false,
+            NeedsInit = state.Configuration.IsWaiting && init.NeedsInit != false,
             PreviousTerm = request.After is { } previous ? log.TermAt(previous) : null,
             Skips = state.Log.Skips.Committed(state.CommitIndex),
         };

@@ -10,8 +10,8 @@ namespace Raft.Actors.Node.Services.Disk;
 
 /// <summary>Measures the server's disk, and asks the journal and a state on disk to release space while it runs short.</summary>
 internal sealed class DiskMonitor(
-    NodeState state, NodeOutput output, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase,
-    Func<IActorRef?> segmentJournal)
+    NodeState state, NodeOutput output, StateMachineProxy machine, SnapshotCoordinator snapshots, DiskReserve reserve,
+    bool usesDatabase, Func<IActorRef?> segmentJournal)
 {
     // The journal's spare files go while this much is left above the reserve, so that they cause no refusal of a command.
     private const long SpareMarginBytes = 256 * 1024 * 1024;
@@ -27,7 +27,7 @@ internal sealed class DiskMonitor(
     public void MeasureIfDue()
     {
         var now = state.Now;
-        if (!state.Disk.IsDue(now))
+        if (!reserve.IsDue(now))
         {
             return;
         }
@@ -36,17 +36,17 @@ internal sealed class DiskMonitor(
         var growth = machine.Profile.IsDurable
             ? state.Log.EstimateSizeAfter(Math.Max(machine.LastApplied, state.Log.BaseIndex))
             : snapshots.NextSnapshotBytes;
-        state.Disk.Measure(
+        reserve.Measure(
             now, growth, isStoringSnapshot: snapshots.Pending is not null,
             hasReserve: machine.Profile.IsDurable || !usesDatabase);
-        var isNearReserve = state.Disk.Space is { } space && space.FreeBytes - space.ReserveBytes < SpareMarginBytes;
+        var isNearReserve = reserve.Space is { } space && space.FreeBytes - space.ReserveBytes < SpareMarginBytes;
         if (isNearReserve && now >= _deleteSparesAt && segmentJournal() is { } journal)
         {
             _deleteSparesAt = now + ReleaseInterval;
             output.Tell(journal, DeleteSpareFiles.Instance);
         }
 
-        if (state.Disk.Shortage is not { } disk)
+        if (reserve.Shortage is not { } disk)
         {
             return;
         }

@@ -10,7 +10,8 @@ namespace Raft.Actors.Node.Services.Disk;
 /// Refuses commands that would take the disk reserve from a voter that the majority needs, so that the group can always commit
 /// a deletion. A low disk on a minority refuses nothing, because one server's fault must not stop the group.
 /// </summary>
-internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers)
+internal sealed class DiskReserveGate(
+    NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers, DiskReserve reserve)
 {
     /// <summary>Whether too few voters have room for writes.</summary>
     public bool IsClosed => FindShortage() is not null;
@@ -53,20 +54,20 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
     private DiskFull? FindShortage()
     {
         // This runs for every command, and usually no disk is low.
-        if (state.Disk.Shortage is null && followers.Members.All(static follower => follower.LowDisk is null))
+        if (reserve.Shortage is null && followers.Members.All(static follower => follower.LowDisk is null))
         {
             return null;
         }
 
         // A paused follower gets the entries as soon as another one stops storing them, so writes must end just as soon.
-        var isUrgent = followers.Members.Any(follower => state.Disk.IsBeingUsedUp(follower.LowDisk));
+        var isUrgent = followers.Members.Any(follower => reserve.IsBeingUsedUp(follower.LowDisk));
         var voters = state.Configuration.Voters;
         var withRoom = 0;
         var full = default(DiskFull);
         foreach (var voter in voters)
         {
             var follower = followers.Find(voter);
-            if ((follower is null ? state.Disk.Shortage : follower.LowDisk) is { } disk)
+            if ((follower is null ? reserve.Shortage : follower.LowDisk) is { } disk)
             {
                 full ??= new DiskFull(voter, disk.FreeBytes, disk.ReserveBytes);
             }
@@ -84,6 +85,3 @@ internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine
     private bool IsResponsive(FollowerActors follower) =>
         state.Now - (follower.LastResponseAt ?? leadership.StartedAt) <= state.Settings.HeartbeatTimeout;
 }
-
-/// <summary>The result of <see cref="IDiskReserveRule"/> for one command, or the message of its exception.</summary>
-internal readonly record struct DiskReserveAccess(bool IsAllowed, string? Error = null);

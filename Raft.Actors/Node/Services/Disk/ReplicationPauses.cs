@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Services.Disk;
 /// Pauses the entries for a follower that is using up its disk reserve, so that the majority's writes do not fill its disk. The
 /// follower still learns the commit index, so it can apply and compact what it has.
 /// </summary>
-internal sealed class ReplicationPauses(NodeState state, NodeOutput output, Followers followers)
+internal sealed class ReplicationPauses(NodeState state, NodeOutput output, Followers followers, DiskReserve reserve)
 {
     /// <summary>Pauses and resumes the followers' replicators.</summary>
     /// <param name="areWritesRefused">Whether the group refuses writes for lack of space.</param>
@@ -38,7 +38,7 @@ internal sealed class ReplicationPauses(NodeState state, NodeOutput output, Foll
 
     // While writes are refused, the new entries are deletions. They are what frees a follower that is not far behind.
     private bool LacksRoom(FollowerActors follower, bool areWritesRefused) =>
-        follower.LowDisk is { } disk && state.Disk.IsBeingUsedUp(disk)
+        follower.LowDisk is { } disk && reserve.IsBeingUsedUp(disk)
         && !(areWritesRefused && state.Log.EstimateSizeAfter(followers.MatchIndexOf(follower)) <= disk.FreeBytes / 4);
 
     private void SetPaused(FollowerActors follower, bool isPaused)

@@ -3,6 +3,7 @@ using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Services.Integrity;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 
@@ -15,7 +16,8 @@ namespace Raft.Actors.Node.Services.Faults;
 /// stopped at it rebuilds its state without it (<see cref="SkippedEntries"/>).
 /// </summary>
 internal sealed class StateMachineFaultHandler(
-    NodeState state, NodeOutput output, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
+    NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, NodeTermination termination,
+    FailedEntries? previousFailure)
 {
     private bool _isRebuilding;
 
@@ -56,10 +58,17 @@ internal sealed class StateMachineFaultHandler(
             new Unavailable(fault.Description));
     }
 
+    /// <summary>Records that the state machine applies no more entries in this incarnation.</summary>
+    public void StopAt(StateMachineFault fault)
+    {
+        machine.StopAt(fault);
+        integrity.ReplayProblem = fault.IsOfReplayCheck ? machine.FaultDescription : null;
+    }
+
     /// <summary>Keeps the node running without a state, because another restart would fail in the same way.</summary>
     private void StayWithoutState(StateMachineFault fault, int occurrences)
     {
-        machine.StopAt(fault);
+        StopAt(fault);
         var thrown = fault.IsReplayMismatch ? null : fault.Cause;
         output.Logger.Error(thrown, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
         var minDelay = 6 * state.Settings.RestartMaxBackoff;

@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Common.Telemetry;
-using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
@@ -14,7 +13,7 @@ namespace Raft.Actors.Node.Services.Health;
 /// Judges the health of a leader's followers, and reports their status to observers, metrics and operators.
 /// </summary>
 internal sealed class FollowerMonitor(
-    NodeState state, NodeOutput output, StateMachineProxy machine, ReleaseReadiness release, LeaderState leadership,
+    NodeState state, NodeOutput output, VersionSupport version, ReleaseReadiness release, LeaderState leadership,
     Followers followers, ObservationPublisher observations)
 {
     private readonly FollowerFailureDetector _failureDetector = new();
@@ -147,7 +146,7 @@ internal sealed class FollowerMonitor(
         Build = follower.Report?.Build,
         Software = follower.Capabilities?.Software,
         UnsupportedTypeCount = follower.Capabilities is { } capabilities
-            ? machine.Version.Capabilities.Types.Count(type => !capabilities.SupportsType(type))
+            ? version.Capabilities.Types.Count(type => !capabilities.SupportsType(type))
             : 0,
     };
 }

@@ -3,18 +3,20 @@ using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.Membership;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
+using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Node.Services.Integrity;
 using Raft.Actors.Node.Services.Releases;
 
 namespace Raft.Actors.Node.Services.Health;
 
 /// <summary>
-/// Judges this server: combines what the safeguards have found into its <see cref="Eligibility"/>, and describes it for the
-/// status, heartbeat responses and refusals. It changes nothing.
+/// Judges this server: combines what the services have found into its <see cref="Eligibility"/>, and describes it for the
+/// status, heartbeat responses and refusals.
 /// </summary>
 internal sealed class LocalHealth(
-    NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine, ReplicaIntegrity integrity,
-    ReleaseReadiness release, SnapshotCoordinator snapshots, StateAdoption adoption)
+    NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine, StateMachineMonitor monitor,
+    ReplicaIntegrity integrity, ReplayCheck replay, VersionSupport version, ReleaseReadiness release, DiskReserve disk,
+    SnapshotCoordinator snapshots, StateAdoption adoption) : IServerHealth
 {
     private const string MissedRecovery = "its group was recovered by force, and it waits to be added and to get the new log "
         + "(docs/operations/lost-servers.md, Two histories)";
@@ -25,9 +27,8 @@ internal sealed class LocalHealth(
 
     public SnapshotCoordinator Snapshots => snapshots;
 
-    public StateMachineMonitor StateMachine { get; } = new(state, machine);
+    public StateMachineMonitor StateMachine => monitor;
 
-    /// <summary>The duties that this server may take on now.</summary>
     public Eligibility Eligibility => new(
         ServingEligibility.Impairments
         | When(state.Identity.Build is null || machine.IsOpening || adoption.IsUnfinished, Impairments.StateMachineStarting)
@@ -36,8 +37,10 @@ internal sealed class LocalHealth(
         | When(release.IsRefused, Impairments.ReleaseRefused)
         | When(state.Settings.LeaderPriority == 0, Impairments.LowestPriority));
 
-    /// <summary>The most serious reason why the server may not serve; null if it may.</summary>
     public string? NotServingReason => ServingEligibility is { MayServe: false } eligibility ? Describe(eligibility) : null;
+
+    public string? BlockedReason =>
+        monitor.IsBlockedAlone(state.Settings.MaxLag) ? LagReason ?? "its state machine was blocked" : null;
 
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason
@@ -65,7 +68,7 @@ internal sealed class LocalHealth(
                 return "its journal has stalled";
             }
 
-            if (StateMachine.IsBlockedAlone(limit))
+            if (monitor.IsBlockedAlone(limit))
             {
                 return $"its state machine is blocked after entry {machine.LastApplied}";
             }
@@ -75,19 +78,19 @@ internal sealed class LocalHealth(
                 return $"it is replaying its log, and has applied {machine.LastApplied} of {state.CommitIndex} entries";
             }
 
-            if (machine.Lag.IsBehind && state.Disk.IsBeingUsedUp(state.Disk.Space))
+            if (monitor.Lag.IsBehind && disk.IsBeingUsedUp(disk.Space))
             {
                 return $"it gets no entries after {state.Log.LastIndex} until its disk has room again";
             }
 
-            if (machine.Lag.IsBehind)
+            if (monitor.Lag.IsBehind)
             {
                 return $"it applies entries more than {limit.TotalSeconds:0.#} s after another replica (raft.health.max-lag), "
                     + $"and has reached entry {machine.LastApplied}";
             }
 
             var isFollowing = state.Role == RaftRole.Follower && !state.Leader.Id.IsNone;
-            if (isFollowing && !machine.Lag.IsMeasured)
+            if (isFollowing && !monitor.Lag.IsMeasured)
             {
                 return "it has not caught up with the leader since it started";
             }
@@ -101,16 +104,50 @@ internal sealed class LocalHealth(
         When(state.Safety.NotServing is not null, Impairments.SafetyBroken)
         | When(state.HasMissedRecovery, Impairments.MissedRecovery)
         | When(bootstrapper.PendingReason is not null, Impairments.Bootstrapping)
-        | When(machine.Version.IsUnsupported, Impairments.UnsupportedVersion)
+        | When(version.IsUnsupported, Impairments.UnsupportedVersion)
         | When(machine.StoppedAt is not null, Impairments.StateMachineStopped)
         | When(integrity.IsIsolated, Impairments.StateIsolated)
         | When(!machine.HasState && !IsAwaitingRepair, Impairments.AwaitingState)
         | When(machine.IsBlockedBySkip, Impairments.PendingSkip)
-        | When(machine.ReplayCheck.UncheckedReason is not null, Impairments.UncheckedReplay));
+        | When(replay.UncheckedReason is not null, Impairments.UncheckedReplay));
 
     /// <summary>Whether the state is out of service, and no snapshot that replaces it has been stored yet.</summary>
     private bool IsAwaitingRepair =>
         integrity.Isolation is not null && machine.Loading is null && snapshots.Pending is not { IsStored: true };
+
+    public void OnHeartbeat(Heartbeat heartbeat)
+    {
+        monitor.CompareWith(heartbeat.LeaderApplied);
+        release.CompareWith(heartbeat.FewestFindings);
+        integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
+    }
+
+    /// <summary>Creates the response. It has the capabilities and the report only if the leader lacks them.</summary>
+    public HeartbeatResponse CreateResponse(Heartbeat heartbeat, int unreachablePeers)
+    {
+        var capabilities = version.Capabilities;
+        var report = heartbeat.KnownReport is null ? null : integrity.Report;
+        return new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence)
+        {
+            CapabilitiesDigest = capabilities.Digest,
+            Capabilities = heartbeat.KnownCapabilities == capabilities.Digest ? null : capabilities,
+            NotServing = NotServingReason,
+            State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0)
+            {
+                Lagging = LagReason ?? monitor.StallReason ?? snapshots.FullLogReason,
+                Release = release.Fitness,
+                LeaderPriority = state.Settings.LeaderPriority,
+                UnreachablePeers = unreachablePeers,
+                WallClock = state.WallClock().ToUnixTimeMilliseconds(),
+                Pace = monitor.Pace,
+                Metadata = state.Settings.Metadata,
+                SupportedLevel = state.SupportedLevel,
+            },
+            ReportRevision = report?.Revision,
+            Report = report?.Revision == heartbeat.KnownReport ? null : report,
+            LowDisk = disk.Shortage,
+        };
+    }
 
     private string Describe(Eligibility eligibility) =>
         state.Safety.NotServing
@@ -118,7 +155,7 @@ internal sealed class LocalHealth(
         ?? bootstrapper.PendingReason
         ?? machine.UnavailableReason
         ?? (eligibility.Has(Impairments.PendingSkip) ? "it waits to learn whether an unapplied entry is skipped" : null)
-        ?? machine.ReplayCheck.UncheckedReason
+        ?? replay.UncheckedReason
         ?? eligibility.Impairments.ToString();
 
     private static Impairments When(bool applies, Impairments impairment) => applies ? impairment : Impairments.None;

@@ -5,11 +5,14 @@ using Raft.Actors.StateMachine.Replica.Workers;
 namespace Raft.Actors.Node.Services.Health;
 
 /// <summary>Notices a state machine that is slow or blocked (docs/internals/leadership.md, Health).</summary>
-internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy machine)
+internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy machine, ApplyLag lag)
 {
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
     private readonly BusyMarker _busy = machine.Shared.Busy;
+
+    /// <summary>Measures whether this replica keeps up with the others.</summary>
+    public ApplyLag Lag => lag;
 
     /// <summary>Describes a state machine that has work to do, but has completed no batch for long; otherwise null.</summary>
     public string? StallReason
@@ -49,7 +52,7 @@ internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy mac
     /// replicas: a query, or a command that one of them has applied. Loading a snapshot may take any time.
     /// </summary>
     public bool IsBlockedAlone(TimeSpan limit) =>
-        QueryDuration > limit || (machine.HasState && machine.StoppedAt is null && machine.Lag.IsBehind && BlockedFor > limit);
+        QueryDuration > limit || (machine.HasState && machine.StoppedAt is null && lag.IsBehind && BlockedFor > limit);
 
     /// <summary>Compares this replica's progress with the applied index of another.</summary>
     public void CompareWith(long appliedByOther)
@@ -57,13 +60,13 @@ internal sealed class StateMachineMonitor(NodeState state, StateMachineProxy mac
         // A slow handler keeps committed entries waiting, but it would do so on any leader.
         if (_busy.IsEvaluating)
         {
-            machine.Lag.Compare(appliedByOther, appliedByOther);
+            lag.Compare(appliedByOther, appliedByOther);
             return;
         }
 
         // Replicas report only whole batches, and form different ones. n1 applies the slow entries 1 to 20 together, and n2 has
         // finished 1 to 5. Then n1 may be just as far.
         var batchEnd = _busy.BatchEnd;
-        machine.Lag.Compare(appliedByOther < batchEnd ? batchEnd : machine.LastApplied, appliedByOther);
+        lag.Compare(appliedByOther < batchEnd ? batchEnd : machine.LastApplied, appliedByOther);
     }
 }

@@ -1,4 +1,5 @@
 using Raft.Actors.Node.Consensus.Applying;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.Snapshots;
@@ -236,7 +237,7 @@ internal sealed class ConsistencyChecks(
 
     private void Start()
     {
-        state.Append(admission.NewEntry(EntryKind.StartCheck, IntegrityFormat.Encode(new CheckStart(Scrubs: false, default))));
+        state.Append(leadership.NewEntry(EntryKind.StartCheck, IntegrityFormat.Encode(new CheckStart(Scrubs: false, default))));
         _startedIndex = state.Log.LastIndex;
         _incarnationsAtStart =
         [
@@ -272,7 +273,7 @@ internal sealed class ConsistencyChecks(
             CanLeadRepair(check.Source) ? check.Source : default,
             integrity.Dispute,
             integrity.ConfirmedBuild);
-        state.Append(admission.NewEntry(EntryKind.CheckResult, IntegrityFormat.Encode(result)));
+        state.Append(leadership.NewEntry(EntryKind.CheckResult, IntegrityFormat.Encode(result)));
         _startedIndex = state.Log.LastIndex;
         _concludedIndex = check.Index;
         var compared = Reports.Where(report => HasReported(report, check.Index) && report.Hash is not null);

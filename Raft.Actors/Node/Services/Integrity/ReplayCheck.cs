@@ -20,6 +20,9 @@ internal sealed class ReplayCheck(NodeState state)
 
     public RecordedHash? Expected { get; private set; }
 
+    /// <summary>The index of the last command that was dispatched with a client waiting for its result.</summary>
+    public long LastRespondedCommand { get; private set; }
+
     /// <summary>
     /// Whether the state machine still lacks entries up to the expected hash. Once it has them, it compares the hash before it
     /// handles any later request.
@@ -38,6 +41,17 @@ internal sealed class ReplayCheck(NodeState state)
         _dispatched = index;
         _isDecided = false;
         Expected = null;
+    }
+
+    public void NoteResponses(ImmutableArray<PendingReply> replies)
+    {
+        foreach (var reply in replies)
+        {
+            if (state.Log.SlotAt(reply.Index).Kind == EntryKind.Command)
+            {
+                LastRespondedCommand = reply.Index;
+            }
+        }
     }
 
     /// <summary>Selects the hash before the entries up to an index are dispatched.</summary>

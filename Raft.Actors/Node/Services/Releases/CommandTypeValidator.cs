@@ -13,7 +13,8 @@ namespace Raft.Actors.Node.Services.Releases;
 /// they can read, and the leader rejects a command that uses one that a member is known to lack. A partly upgraded group
 /// therefore commits nothing that would stop some of its servers.
 /// </summary>
-internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy machine, Followers followers, LogReader reader)
+internal sealed class CommandTypeValidator(
+    NodeState state, StateMachineProxy machine, VersionSupport version, Followers followers, LogReader reader)
 {
     // Limits one scan of the log, which can hold a gigabyte. Scanning this much blocks the leader for some tens of
     // milliseconds.
@@ -41,7 +42,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
         }
 
         var payloadTypes = machine.Profile.Codec.TypesIn(proposal.Data);
-        if (FirstUnsupported(payloadTypes, machine.Version.Capabilities) is { } unsupported)
+        if (FirstUnsupported(payloadTypes, version.Capabilities) is { } unsupported)
         {
             return $"server {state.Self}, the leader, does not support '{unsupported}'";
         }
@@ -67,7 +68,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     public string? CheckLogTypes(Capabilities capabilities, PendingChange change)
     {
         // Whatever the leader has been able to apply, a server with the same types can apply too.
-        if (capabilities.Digest == machine.Version.Capabilities.Digest && machine.StoppedAt is null)
+        if (capabilities.Digest == version.Capabilities.Digest && machine.StoppedAt is null)
         {
             return null;
         }
@@ -116,7 +117,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     {
         foreach (var follower in followers.Members)
         {
-            if (follower.Capabilities is { } known && known.Digest != machine.Version.Capabilities.Digest)
+            if (follower.Capabilities is { } known && known.Digest != version.Capabilities.Digest)
             {
                 return true;
             }

@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Actors.Node.Consensus.Applying;
 using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
@@ -12,7 +11,7 @@ namespace Raft.Actors.Node.Services.Releases;
 /// same commands.
 /// </summary>
 internal sealed class CommandVersionGate(
-    NodeState state, NodeOutput output, StateMachineProxy machine, ReleaseReadiness release, Followers followers)
+    NodeState state, NodeOutput output, VersionSupport version, ReleaseReadiness release, Followers followers)
 {
     /// <summary>Whether every member supports a higher version, which has not been appended yet.</summary>
     private bool IsRaiseDue => FindCommonVersion() > state.Configuration.StateMachineVersion;
@@ -94,7 +93,7 @@ internal sealed class CommandVersionGate(
     {
         if (server == state.Self)
         {
-            return machine.Version.Capabilities.StateMachineVersion;
+            return version.Capabilities.StateMachineVersion;
         }
 
         if (followers.HasRecentContact(server))

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Services.Releases;
 /// </summary>
 internal sealed class LevelChanges(
     NodeState state, NodeOutput output, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    CommandVersionGate versions, ConfigurationChanges changes)
+    VersionSupport version, CommandVersionGate versions, ConfigurationChanges changes)
 {
     /// <summary>The reason why the upgrade cannot be finished; null if it can, or is finished.</summary>
     public string? Obstacle => NewestOfAnyMember > Level ? FindObstacle(NewestOfAnyMember)?.Reason : null;
@@ -100,7 +100,7 @@ internal sealed class LevelChanges(
         var members = state.Configuration.Servers;
         if (members.FirstOrDefault(server => SupportedBy(server.Id) < level) is { Id: var behind })
         {
-            var capabilities = behind == state.Self ? machine.Version.Capabilities : followers.Find(behind)!.Capabilities;
+            var capabilities = behind == state.Self ? version.Capabilities : followers.Find(behind)!.Capabilities;
             var lack = GroupLevel.DescribeLack(capabilities?.Software, SupportedBy(behind)!.Value, level);
             return ($"{behind} {lack}; upgrade it, or remove it from the group", IsTemporary: false);
         }

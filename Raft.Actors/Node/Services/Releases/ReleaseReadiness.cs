@@ -72,7 +72,8 @@ internal sealed class ReleaseReadiness(NodeState state, NodeOutput output, State
     }
 
     /// <summary>Begins the data check of a typed state machine, when the state has caught up.</summary>
-    public void BeginCheckIfCaughtUp()
+    /// <param name="hasReachedLeader">Whether this replica has once applied as much as its leader.</param>
+    public void BeginCheckIfCaughtUp(bool hasReachedLeader)
     {
         if (_hasBegunCheck || !machine.Profile.HasTransactions || !machine.HasState || machine.IsReplaying)
         {
@@ -81,7 +82,7 @@ internal sealed class ReleaseReadiness(NodeState state, NodeOutput output, State
 
         // A new leader does not know yet what is committed, so a follower that has caught up with it may still lack all data.
         var hasEarlierTerms = state.Log.TermAt(machine.LastApplied) == state.Term;
-        if (hasEarlierTerms && (state.Role == RaftRole.Leader || machine.Lag.IsMeasured))
+        if (hasEarlierTerms && (state.Role == RaftRole.Leader || hasReachedLeader))
         {
             _hasBegunCheck = true;
             output.TellStateMachine(new BeginDataCheck());

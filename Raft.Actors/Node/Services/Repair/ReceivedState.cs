@@ -4,8 +4,10 @@ using Raft.Actors.Node.Consensus.Membership;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Node.Services.Faults;
 using Raft.Actors.Node.Services.Integrity;
+using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;
@@ -19,28 +21,26 @@ namespace Raft.Actors.Node.Services.Repair;
 /// </summary>
 internal sealed class ReceivedState(
     NodeState state, NodeOutput output, StateMachineProxy machine, ReplicaIntegrity integrity, StateMachineFaultHandler faults,
-    SnapshotCoordinator snapshots, LocalMembership membership)
+    SnapshotCoordinator snapshots, LocalMembership membership, VersionSupport version, DiskReserve disk) : IStateReceiver
 {
     // The number of the latest checkpoint for which the state machine was told to fetch the leader's state.
     private long _fetchNumber;
     private TimeSpan? _lastChunkAt;
 
-    /// <summary>Whether the state machine needs the leader's state, whatever the log has.</summary>
     public bool IsNeeded => machine.WantsLeaderSnapshot;
 
-    /// <summary>Returns why a snapshot cannot repair this replica; null if it can, or if nothing needs a repair.</summary>
     public string? GetRejection(SnapshotDescriptor content) =>
         content.Index < integrity.Isolation?.Index ? "it is older than the state that it would repair" : null;
 
     /// <summary>Returns why the disk has no room for a snapshot, and tells a waiting repair; null if it has room.</summary>
     public string? CheckDiskSpace(SnapshotDescriptor content)
     {
-        if (state.Disk is not { BaseBytes: > 0, Space.FreeBytes: var free } || Checkpoint.Is(content))
+        if (disk is not { BaseBytes: > 0, Space.FreeBytes: var free } || Checkpoint.Is(content))
         {
             return null;
         }
 
-        var margin = RepairSpace.MarginOf(state.Disk.BaseBytes, free);
+        var margin = RepairSpace.MarginOf(disk.BaseBytes, free);
         if (content.Bytes <= free - margin)
         {
             return null;
@@ -54,7 +54,7 @@ internal sealed class ReceivedState(
     /// <summary>Lets the state machine load the stored part of the snapshot being received.</summary>
     public void OnChunksStored(ChunksStored stored)
     {
-        if (snapshots.FindOrigin(stored.Snapshot) == SnapshotOrigin.Received && machine.Version.Supports(stored.Snapshot))
+        if (snapshots.FindOrigin(stored.Snapshot) == SnapshotOrigin.Received && version.Supports(stored.Snapshot))
         {
             output.TellStateMachine(stored);
         }

@@ -1,3 +1,4 @@
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;

@@ -1,9 +1,11 @@
 using Raft.Actors.Node.Consensus.Applying;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
+using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
@@ -22,7 +24,7 @@ namespace Raft.Actors.Node.Services.Restore;
 /// </remarks>
 internal sealed class RestoreRequests(
     NodeState state, NodeOutput output, StateMachineProxy machine, SnapshotCoordinator snapshots,
-    LeadershipTransferTracker leadershipTransfer)
+    LeadershipTransferTracker leadershipTransfer, DiskReserve reserve)
 {
     // No disk is this large, and multiples of it cannot overflow.
     private const long MaxCheckedBytes = 1L << 56;
@@ -38,7 +40,7 @@ internal sealed class RestoreRequests(
     /// <summary>Passes a check to the state machine, with this server's limits. Any role does so.</summary>
     public void OnCheck(CheckRestore check, (long Free, long Total)? disk)
     {
-        var available = disk?.Free - (state.Disk.Space?.ReserveBytes ?? 0);
+        var available = disk?.Free - (reserve.Space?.ReserveBytes ?? 0);
         var room = new RestoreRoom(NeededBytes: 0, available, disk?.Total ?? 0, state.Settings.Admission.MaxCommandBytes)
         {
             IsUnused = IsUnused(),

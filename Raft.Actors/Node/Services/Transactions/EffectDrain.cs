@@ -1,6 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Consensus.Applying;
-using Raft.Actors.Node.Consensus.Leader;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Services.Health;

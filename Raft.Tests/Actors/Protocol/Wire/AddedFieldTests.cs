@@ -7,7 +7,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Actors.Protocol.Wire;
 
 /// <summary>
-/// Tests the recipe "How to add a field" in CONTRIBUTING.md with a later build that has appended a field to every message,
+/// Tests the recipe in docs/internals/protocol-changes.md with a later build that has appended a field to every message,
 /// in the way of a hand-written format. <see cref="RecordFormatTests"/> adds numbered fields.
 /// </summary>
 public sealed class AddedFieldTests(ITestOutputHelper output) : GroupTest(output)

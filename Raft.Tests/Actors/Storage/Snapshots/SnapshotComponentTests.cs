@@ -1,8 +1,6 @@
 using Raft.Actors.Node.Consensus.Follower;
-using Raft.Actors.Node.Consensus.Membership;
 using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
-using Raft.Actors.Node.Services.Repair;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
@@ -20,11 +18,8 @@ public sealed class SnapshotComponentTests
 
     public SnapshotComponentTests()
     {
-        var received = new ReceivedState(
-            State, Output, _fixture.Machine, _fixture.Integrity, _fixture.CreateFaultHandler(), _fixture.Snapshots,
-            new LocalMembership(State, Output));
         _installer = new SnapshotInstaller(
-            State, Output, _fixture.Retained, _fixture.Snapshots, received, _fixture.Observations);
+            State, Output, _fixture.Retained, _fixture.Snapshots, _fixture.Services.ReceivedState, _fixture.Observations);
         _cleaner = new SnapshotCleaner(State, Output, _fixture.Retained, _fixture.Snapshots);
     }
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Raft.Actors.Node;
-using Raft.Actors.Node.Consensus.Leader;
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Consensus.Elections;

@@ -17,10 +17,11 @@ public sealed class FollowerComponentTests
     public FollowerComponentTests()
     {
         State.Leader.Set(Server2);
-        _appendHandler = new AppendEntriesHandler(State, Output, _fixture.Machine, _fixture.Retained, _fixture.Snapshots);
-        _heartbeatHandler = new HeartbeatHandler(State, Output, _fixture.Machine, _fixture.Health, static () => 0);
+        _appendHandler = new AppendEntriesHandler(State, Output, _fixture.Snapshots);
+        var health = _fixture.Services.Health;
+        _heartbeatHandler = new HeartbeatHandler(State, Output, health, static () => 0);
         var queries = new QueryDispatcher(State, Output, _fixture.Machine.Shared.Queries);
-        _readHandler = new FollowerReadHandler(State, Output, _fixture.Machine, _fixture.Health, queries, firstSequence: 100);
+        _readHandler = new FollowerReadHandler(State, Output, _fixture.Machine, health, queries, firstSequence: 100);
     }
 
     private NodeState State => _fixture.State;

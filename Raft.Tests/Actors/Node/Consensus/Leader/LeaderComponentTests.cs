@@ -1,9 +1,10 @@
+using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.Membership;
 using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.State;
+using Raft.Actors.Node.Services;
 using Raft.Actors.Node.Services.Releases;
-using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
@@ -15,20 +16,19 @@ namespace Raft.Tests.Actors.Node.Consensus.Leader;
 /// <summary>Tests the components of a leader that has committed entry 2, the first entry of its term.</summary>
 public sealed class LeaderComponentTests
 {
-    private readonly NodeComponentFixture _fixture = new();
-    private readonly ProposalQueue _proposals = new(new AdmissionSettings { MaxCommandsInFlight = 1 });
+    private readonly NodeComponentFixture _fixture = new(admission: new AdmissionSettings { MaxCommandsInFlight = 1 });
+    private readonly ProposalQueue _proposals;
     private readonly LeadershipTransferTracker _transfer;
-    private readonly RestoreRequests _restores;
     private readonly LeaderRole _leader;
+    private readonly LeaderServices _services;
 
     public LeaderComponentTests()
     {
         State.Role = RaftRole.Leader;
-        _transfer = new LeadershipTransferTracker(State, Output);
-        _restores = new RestoreRequests(State, Output, _fixture.Machine, _fixture.Snapshots, _transfer);
-        _leader = new LeaderRole(
-            State, Output, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Health, _fixture.Retained,
-            _fixture.Snapshots, _fixture.Compactor, _fixture.Observations);
+        _proposals = _fixture.Node.Proposals;
+        _transfer = _fixture.Node.LeadershipTransfer;
+        _leader = _fixture.Services.CreateLeader();
+        _services = _fixture.Services.Leader!;
         _leader.Start([]);
         AcknowledgeHeartbeat(Server2);
         AcknowledgeHeartbeat(Server3);
@@ -39,7 +39,7 @@ public sealed class LeaderComponentTests
 
     private RecordingOutput Output => _fixture.Output;
 
-    private Capabilities OwnCapabilities => _fixture.Machine.Version.Capabilities;
+    private Capabilities OwnCapabilities => _fixture.Policy.Version.Capabilities;
 
     private static Apply Command => new(new byte[1]) { EnqueueTimeout = TimeSpan.FromSeconds(1) };
 
@@ -78,11 +78,13 @@ public sealed class LeaderComponentTests
         _fixture.Now += TimeSpan.FromMinutes(1);
         _leader.OnTick();
         Assert.Null(_leader.StepDownTerm);
+        _services.OnTick();
         Assert.Equal(2, Output.Take<HeartbeatFailed>().Length);
         _leader.OnTick();
         Assert.Equal(2, _leader.StepDownTerm);
 
-        _leader.End();
+        _leader.Stop();
+        _leader.FailPending();
         Assert.Equal(
             [RaftOutcome.Unknown, RaftOutcome.NotDone], Output.Take<RaftFailure>().Select(static failure => failure.Outcome));
         Assert.Equal(Output.Started.Except(["snapshots"]), Output.Stopped);
@@ -186,7 +188,7 @@ public sealed class LeaderComponentTests
         State.Log.CompactTo(3);
         if (isDamaged)
         {
-            _fixture.Integrity.OnDamaged("a row is unreadable");
+            _fixture.Policy.Integrity.OnDamaged("a row is unreadable");
         }
 
         _leader.TryHandle(new DemoteVoter(Server2));
@@ -201,7 +203,8 @@ public sealed class LeaderComponentTests
     {
         _leader.TryHandle(new RemoveServer(Server2));
 
-        _leader.End();
+        _leader.Stop();
+        _leader.FailPending();
 
         Assert.Equal(RaftOutcome.NotDone, Output.TakeSingle<NotLeader>().Outcome);
     }
@@ -268,9 +271,9 @@ public sealed class LeaderComponentTests
         int termOffset, long incarnation, long number, bool isRefused)
     {
         var header = State.HeaderTo(State.Self) with { From = Server2 };
-        _leader.DispatchToComponents(new ForwardedRequest(header, Command) { Position = new(1, 5) });
+        Forward(new ForwardedRequest(header, Command) { Position = new(1, 5) });
         var second = header with { Term = State.Term + termOffset };
-        _leader.DispatchToComponents(new ForwardedRequest(second, Command) { Position = new(incarnation, number) });
+        Forward(new ForwardedRequest(second, Command) { Position = new(incarnation, number) });
 
         Assert.Equal(isRefused ? 0 : 1, _proposals.WaitingCount);
         if (isRefused)
@@ -282,7 +285,7 @@ public sealed class LeaderComponentTests
     [Fact]
     public void State_machine_version_is_raised_once_all_members_support_it()
     {
-        _fixture.Machine.OnVersionReported(1);
+        _fixture.Policy.Version.SetSupportedVersion(1);
         AcknowledgeHeartbeat(Server2);
         _leader.OnTick();
         _leader.TryHandle(Command with { MinimumVersion = 1 });
@@ -298,7 +301,7 @@ public sealed class LeaderComponentTests
         State.Append(Entry(3, 2, bytes: 16 * 1024 * 1024));
         State.Append(Entry(4, 2));
         var reader = new LogReader(State.Settings, ActorRefs.Nobody, _fixture.Output.Spawn);
-        var types = new CommandTypeValidator(State, _fixture.Machine, _leader.Followers, reader);
+        var types = new CommandTypeValidator(State, _fixture.Machine, _fixture.Policy.Version, _leader.Followers, reader);
         var other = OwnCapabilities.With(stateMachineVersion: 9);
         var change = new PendingChange(new DemoteVoter(Server2), ActorRefs.Nobody);
         Assert.Matches("3 of 4", types.CheckLogTypes(other, change));
@@ -314,20 +317,20 @@ public sealed class LeaderComponentTests
         CommitAll();
         _fixture.Machine.StopAt(NodeComponentFixture.FaultAt(3));
         AcknowledgeHeartbeat(Server2, stoppedAt: 3);
-        _leader.TryHandle(new SkipEntry(3, 2));
+        _services.TryHandle(new SkipEntry(3, 2));
         Assert.Matches("n3", Output.TakeSingle<SkipRefused>().Reason);
         AcknowledgeHeartbeat(Server3, stoppedAt: 3);
-        _leader.TryHandle(new SkipEntry(3, 2));
+        _services.TryHandle(new SkipEntry(3, 2));
         Assert.Equal(EntryKind.SkipEntry, State.Log[4].Kind);
     }
 
     [Fact]
     public void Duplicate_CompleteRestore_requests_share_one_validation_and_get_NotLeader_after_a_step_down()
     {
-        _leader.TryHandle(new CompleteRestore(7));
-        _leader.TryHandle(new CompleteRestore(7));
+        _services.TryHandle(new CompleteRestore(7));
+        _services.TryHandle(new CompleteRestore(7));
         Output.TakeSingle<CheckReplacement>();
-        _restores.OnReplacementChecked(new ReplacementChecked(7, null, IsValidated: true), admission: null);
+        _fixture.Services.Restores.OnReplacementChecked(new ReplacementChecked(7, null, IsValidated: true), admission: null);
         Assert.Equal((2, 2), (Output.Take<NotLeader>().Length, State.Log.LastIndex));
     }
 
@@ -340,7 +343,7 @@ public sealed class LeaderComponentTests
         _leader.DispatchToComponents(new SnapshotTransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
         _fixture.TakeSnapshotAt(4);
         _leader.SnapshotTransfers.RestartIfOutdated();
-        Assert.Equal([4, 3], _leader.Monitor.Statuses().Select(static follower => follower.Transfer!.Index));
+        Assert.Equal([4, 3], _services.Monitor.Statuses().Select(static follower => follower.Transfer!.Index));
     }
 
     /// <summary>As in hashicorp/raft's TestRaft_LeadershipTransferPickServer.</summary>
@@ -366,6 +369,9 @@ public sealed class LeaderComponentTests
     private void AcknowledgeHeartbeat(ServerId server, long round = 0, long stoppedAt = 0) =>
         _leader.OnHeartbeatAcknowledged(new HeartbeatAcknowledged(
             _fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
+
+    private void Forward(ForwardedRequest forwarded) =>
+        Assert.True(_leader.TryRefuseOvertaken(forwarded) || _leader.TryHandle(forwarded.Request));
 
     private void AcknowledgeEntries(ServerId server) =>
         _leader.OnFollowerProgress(new FollowerProgress(

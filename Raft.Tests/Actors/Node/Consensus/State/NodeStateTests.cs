@@ -2,10 +2,9 @@ using Raft.Actors.Node;
 using Raft.Actors.Node.Consensus;
 using Raft.Actors.Node.Consensus.Elections;
 using Raft.Actors.Node.Consensus.Membership;
-using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Node.Services;
+using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using static Raft.Tests.Infrastructure.LogBuilder;
@@ -72,7 +71,7 @@ public sealed class NodeStateTests
         empty.Bootstrapper.OnBootstrap(new Bootstrap(NodeComponentFixture.ThreeVoters));
         empty.FlushJournal();
         empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server2), null));
-        Assert.Matches("^n3 has not responded", empty.Health.NotServingReason);
+        Assert.Matches("^n3 has not responded", empty.Services.Health.NotServingReason);
 
         empty.Bootstrapper.OnBootstrapVoteResponse(new(empty.HeaderFrom(Server3), null));
         empty.Bootstrapper.CompleteIfBootstrapped();
@@ -180,14 +179,11 @@ public sealed class NodeStateTests
     [Fact]
     public void Status_reports_the_most_severe_reason_for_not_serving()
     {
-        var reports = new NodeStatusReporter(
-            State, _fixture.Machine, _fixture.Health, _fixture.Retained, new ProposalQueue(new()),
-            new PeerLinks(State, new Campaign(State, _fixture.Output)));
-        Assert.Null(reports.Status(null).NotServing);
+        Assert.Null(_fixture.Services.Status.NotServing);
         _fixture.Machine.MarkStateMissing();
-        Assert.Matches("it has no state", reports.Status(null).NotServing);
+        Assert.Matches("it has no state", _fixture.Services.Status.NotServing);
         State.Safety.RecordViolation("two leaders");
-        Assert.Matches("two leaders", reports.Status(null).NotServing);
+        Assert.Matches("two leaders", _fixture.Services.Status.NotServing);
     }
 
     [Fact]
@@ -197,10 +193,11 @@ public sealed class NodeStateTests
         _fixture.AppendUpTo(4);
         State.CommitUpTo(4);
         _fixture.Machine.DispatchCommitted([]);
-        _fixture.Machine.QueryVersionIfUnsupported();
-        _fixture.Machine.QueryVersionIfUnsupported();
+        var versions = new VersionQueries(State, Output, _fixture.Machine, _fixture.Policy.Version);
+        versions.QueryIfUnsupported();
+        versions.QueryIfUnsupported();
         Output.TakeSingle<GetSupportedVersion>();
-        _fixture.Machine.OnVersionReported(1);
+        versions.OnReported(1);
         Assert.Equal([1, 4], Output.Take<ApplyCommitted>().Select(static message => message.CommitIndex));
     }
 

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Consensus.Leader;
+namespace Raft.Actors.Node.Consensus.Elections;
 
 /// <summary>A leadership transfer in progress (dissertation 3.10).</summary>
 /// <param name="to">The target server.</param>

@@ -1,7 +1,7 @@
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 
-namespace Raft.Actors.Node.Consensus.Leader;
+namespace Raft.Actors.Node.Consensus.Elections;
 
 /// <summary>
 /// Tracks a leadership transfer (dissertation 3.10) from its start until the client has the result. It outlives the leader
