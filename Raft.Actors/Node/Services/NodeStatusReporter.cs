@@ -124,6 +124,7 @@ internal sealed class NodeStatusReporter(
                 .. machine.Profile.Codec.Types
                     .Where(type => !capabilities.SupportsType(type.Hash))
                     .Select(static type => type.Name)
+                    .Order(StringComparer.Ordinal)
                     .Take(MemberStatus.MaxNames),
             ],
         };
