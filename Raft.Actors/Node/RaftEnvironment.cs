@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Raft.Actors.Common.Telemetry;
 using Raft.Actors.Node.Consensus.Elections;
-using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.StateMachine.Replica;

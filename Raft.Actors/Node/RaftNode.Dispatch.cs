@@ -6,8 +6,6 @@ using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
-using Raft.Actors.Storage.Scrubbing;
-using Raft.Actors.Storage.Segments;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node;

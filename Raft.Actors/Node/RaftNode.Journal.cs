@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Storage.Log;
 
 namespace Raft.Actors.Node;
 

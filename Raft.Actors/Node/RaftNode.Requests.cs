@@ -1,5 +1,3 @@
-using Raft.Actors.StateMachine.Replica.Messages;
-
 namespace Raft.Actors.Node;
 
 /// <summary>Client request handling. Every request gets exactly one response.</summary>

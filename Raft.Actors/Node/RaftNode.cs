@@ -12,7 +12,6 @@ using Raft.Actors.Node.Consensus.Snapshots;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Services;
-using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.StateMachine;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.Storage.Log;

@@ -3,7 +3,6 @@ using System.Net;
 using Raft.Actors.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Node.Consensus.Elections;
-using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Log;

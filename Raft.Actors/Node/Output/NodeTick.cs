@@ -1,5 +1,3 @@
-using Raft.Actors.Node.Consensus.Elections;
-
 namespace Raft.Actors.Node.Output;
 
 /// <summary>The timer ticks and other messages that the node sends to itself.</summary>

@@ -9,7 +9,6 @@ using Raft.Actors.Node.Services.Health;
 using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Node.Services.Transactions;
-using Raft.Actors.Protocol;
 using Raft.Actors.Protocol.Stored;
 
 namespace Raft.Actors.Node.Services;

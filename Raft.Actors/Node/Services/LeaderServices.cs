@@ -14,7 +14,6 @@ using Raft.Actors.Node.Services.Repair;
 using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Node.Services.Transactions;
 using Raft.Actors.Node.Services.Transfers;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;

@@ -11,7 +11,6 @@ using Raft.Actors.Node.Services.Releases;
 using Raft.Actors.Node.Services.Repair;
 using Raft.Actors.Node.Services.Restore;
 using Raft.Actors.Node.Services.Stopping;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Scrubbing;

@@ -1,6 +1,4 @@
-using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Node.Services.Restore;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Replica;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Snapshots;

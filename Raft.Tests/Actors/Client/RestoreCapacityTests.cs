@@ -1,6 +1,5 @@
 using Raft.Actors.Client;
 using Raft.Actors.Node;
-using Raft.Actors.Node.Services.Disk;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Client;

@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Node.Consensus.Elections;
 
 /// <summary>What the elections and the follower's rules ask the services about this server.</summary>

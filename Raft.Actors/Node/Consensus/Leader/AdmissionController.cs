@@ -4,7 +4,6 @@ using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Protocol.Payloads;
 using Raft.Actors.Protocol.Stored;
-using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.StateMachine.Sessions;
 
 namespace Raft.Actors.Node.Consensus.Leader;

@@ -4,8 +4,6 @@ using Raft.Actors.Node.Consensus.Proposals;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Replication;
-using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 
 namespace Raft.Actors.Node.Consensus.Leader;

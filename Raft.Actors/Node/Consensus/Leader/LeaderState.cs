@@ -1,6 +1,5 @@
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Storage.Log;
 

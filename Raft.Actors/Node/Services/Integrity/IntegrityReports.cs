@@ -4,7 +4,6 @@ using Raft.Actors.Node.Consensus.Leader;
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.StateMachine.Replica.Messages;
-using Raft.Actors.Storage.Scrubbing;
 
 namespace Raft.Actors.Node.Services.Integrity;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Services.Integrity;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Services.Restore;

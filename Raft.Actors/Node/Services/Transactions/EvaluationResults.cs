@@ -5,7 +5,6 @@ using Raft.Actors.Node.Consensus.State;
 using Raft.Actors.Node.Output;
 using Raft.Actors.Node.Services.Disk;
 using Raft.Actors.Node.Services.Health;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine.Replica.Messages;
 
 namespace Raft.Actors.Node.Services.Transactions;

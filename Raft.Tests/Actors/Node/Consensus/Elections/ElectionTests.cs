@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Raft.Actors.Node;
-using Raft.Actors.Node.Consensus.Elections;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Actors.Node.Consensus.Elections;
