@@ -15,12 +15,17 @@ namespace Raft.Actors.Node.Services;
 
 /// <summary>Lists everything that may hold or refuse a command on the leader, in the order in which a command meets it.</summary>
 /// <remarks>
-/// The members below are the services' gates. Raft's own are these:
+/// The members below are steps 1 to 5, which the services decide. The node decides the rest:
 /// <list type="bullet">
-/// <item>Before step 1: a full mailbox (<c>NodeMessageQueue</c>), a forwarded command that a later one has overtaken
-/// (<see cref="ForwardedCommands"/>), and a leadership transfer (<see cref="LeaderRole.TryHandle"/>).</item>
-/// <item>In step 3: the limits on commands in flight (<see cref="ProposalQueue"/>), and a full log. A command waits there until
-/// its enqueue timeout (<see cref="AdmissionController"/>).</item>
+/// <item>Before the node: the command is too large or cannot be encoded (<c>RequestEncoder</c>), a mailbox is full
+/// (<c>NodeMessageQueue</c>), or the node is down or stopping (<c>RaftSupervisor</c>).</item>
+/// <item>Before step 1: it is for another group, or the leader cannot decode it (RaftNode.Requests.cs). During a deploy, the
+/// latter is <see cref="CommandNotSupported"/>. Or it was forwarded and overtaken (<see cref="ForwardedCommands"/>), or a
+/// leadership transfer is under way (<see cref="LeaderRole.TryHandle"/>).</item>
+/// <item>In step 3: too much is in flight (<see cref="ProposalQueue"/>), or the log is full. A held command is refused when its
+/// enqueue timeout ends, or at once if the queue is full (<see cref="AdmissionController"/>).</item>
+/// <item>While it is held: the leadership ends (<see cref="LeaderRole.FailPending"/>), or the node stops or loses its state
+/// (<c>RaftNode.RefuseWaiting</c>).</item>
 /// </list>
 /// </remarks>
 internal sealed class CommandGates(
@@ -39,7 +44,10 @@ internal sealed class CommandGates(
         return isRead ? phase.FindRefusal(GroupAction.Read) : null;
     }
 
-    /// <summary>Step 2 refuses: the command needs a level that cannot be raised, is invalid, or would wait too long.</summary>
+    /// <summary>
+    /// Step 2 refuses: the command needs a level that cannot be raised (<see cref="CommandNotSupported"/>), is invalid, or would
+    /// wait too long (<see cref="Overloaded"/>).
+    /// </summary>
     public bool TryCreateProposal(
         Apply apply, bool isTimed, [NotNullWhen(true)] out Proposal? proposal, [NotNullWhen(false)] out RaftFailure? refusal)
     {
@@ -64,8 +72,8 @@ internal sealed class CommandGates(
         proposal.Data.IsObject && !machine.Profile.HasTransactions && !leadership.HasQuorumResponded;
 
     /// <summary>
-    /// Step 4 refuses: the group's phase, its command version, a member's types, or the voters' disks. They are checked only now,
-    /// because the group may change while a command waits.
+    /// Step 4 refuses: the group's phase, its command version or a member's types (<see cref="CommandNotSupported"/>), or the
+    /// voters' disks (<see cref="DiskFull"/>). They are checked only now, because the group may change while a command waits.
     /// </summary>
     public RaftFailure? GetRejection(Proposal proposal)
     {
@@ -83,8 +91,9 @@ internal sealed class CommandGates(
     }
 
     /// <summary>
-    /// Step 5 holds: a typed state machine runs the command's handler. <see cref="EvaluationResults"/> then refuses what the
-    /// evaluator has refused, or what the log or the disks have no room for any more.
+    /// Step 5 holds: a typed state machine runs the command's handler, in the order of arrival (<c>TransactionChain</c>). The
+    /// typed layer has refusals of its own, such as a quota, a timeout or a row that awaits its migration.
+    /// <see cref="EvaluationResults"/> forwards those, and refuses what the log or the disks have no room for any more.
     /// </summary>
     public bool TryEvaluate(Proposal proposal)
     {
