@@ -43,7 +43,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
             "query preempted",
         ];
         Assert.Superset(expected, results.SelectMany(static result => result.Faults.Keys).ToHashSet());
-        Assert.All(results.Take(6), result => Assert.Equal(result.Hash, Run.Run(result.Seed, options).Hash));
+        AssertRecordedHashes(options.Kind, results);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
             "quarantine retried", "state quarantine repeated after its move",
         ];
         Assert.Superset(expected, results.SelectMany(static result => result.Faults.Keys).ToHashSet());
-        Assert.All(results.Take(3), result => Assert.Equal(result.Hash, Run.Run(result.Seed, options).Hash));
+        AssertRecordedHashes(options.Kind, results);
     }
 
     [Fact]
@@ -96,6 +96,16 @@ public sealed class SimulationTests(ITestOutputHelper output)
         AssertNoViolation(result);
         Assert.Equal(1, result.Elections);
         Assert.InRange(result.OperationsDone, 100, int.MaxValue);
+    }
+
+    /// <summary>Compares runs of the first seeds with those of the process that has recorded them.</summary>
+    private static void AssertRecordedHashes(SimulationKind kind, List<SimulationResult> results)
+    {
+        var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile).Where(seed => seed.Key.Kind == kind).ToList();
+        Assert.NotEmpty(recorded);
+        Assert.Equal(
+            recorded.Select(static seed => (seed.Key.Number, seed.Value)),
+            results.Take(recorded.Count).Select(static result => (result.Seed, result.Hash)));
     }
 
     /// <summary>

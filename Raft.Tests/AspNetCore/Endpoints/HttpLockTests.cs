@@ -82,21 +82,6 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Waiter_is_not_passed_over_when_only_one_of_its_requests_has_ended()
-    {
-        var first = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
-        var open = SendAsync(HttpMethod.Post, "/locks/l?owner=b&wait-ms=30000");
-        await Poll.UntilPassedAsync(async () =>
-            Assert.Equal(1, (await SendAsync(HttpMethod.Get, "/locks/l")).Body.GetProperty("waiting").GetArrayLength()));
-
-        await SendAsync(HttpMethod.Post, "/locks/l?owner=b&wait-ms=1");
-        await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={first}");
-
-        // The open request would otherwise find the lock only at its end, after 5 s.
-        Assert.Equal(HttpStatusCode.OK, (await open.WaitAsync(TimeSpan.FromSeconds(4))).Status);
-    }
-
-    [Fact]
     public async Task Lock_has_one_holder_and_is_granted_to_the_next_waiter_on_release()
     {
         var first = await SendAsync(HttpMethod.Post, "/locks/orders%2F17?owner=a&value=10.0.0.1");

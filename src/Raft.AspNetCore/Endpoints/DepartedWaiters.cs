@@ -86,6 +86,7 @@ internal sealed class DepartedWaiters(Func<LockGroup> connect, TimeSpan timeout)
             }
             catch (Exception failed) when (failed is GatewayFailureException or RaftRequestException)
             {
+                // The requests report the outage. This loop ends with the waiters' places, and a grant then with its owner.
                 await Task.Delay(RequestClaim.RetryInterval);
             }
         }

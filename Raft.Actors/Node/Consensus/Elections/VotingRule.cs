@@ -22,8 +22,7 @@ internal static class VotingRule
 
     /// <summary>
     /// Returns whether the terms allow a vote or a pre-vote: the election would be in a later term than the voter's, or in the
-    /// same
-    /// term and the voter can still vote for the candidate.
+    /// same term and the voter can still vote for the candidate.
     /// </summary>
     public static bool IsVoteAvailable(long campaignTerm, long currentTerm, ServerId votedFor, ServerId candidate) =>
         campaignTerm > currentTerm || (campaignTerm == currentTerm && CanVoteFor(votedFor, candidate));
