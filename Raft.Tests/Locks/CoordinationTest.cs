@@ -96,6 +96,9 @@ public abstract class CoordinationTest
         /// <summary>Whether polls end without their changes.</summary>
         public bool LosesChanges { get; init; }
 
+        /// <summary>The group's level, at which the commands are applied.</summary>
+        public int Level { get; set; }
+
         public int ResponsesToLose { get; set; }
 
         /// <summary>Whether commands complete asynchronously, and releases more slowly, so that others overtake them.</summary>
@@ -116,7 +119,8 @@ public abstract class CoordinationTest
             {
                 var now = test.Time.GetUtcNow().ToUnixTimeMilliseconds();
                 var bytes = CoordinationJson.Write(command);
-                result = test._coordinator.Apply(new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now });
+                result = test._coordinator.Apply(
+                    new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now, Level = Level });
             }
 
             if (ResponsesToLose > 0)

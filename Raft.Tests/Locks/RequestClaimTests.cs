@@ -11,13 +11,14 @@ public sealed class RequestClaimTests : CoordinationTest
     [Fact]
     public async Task Waiter_is_not_passed_over_when_only_one_of_its_requests_has_ended()
     {
-        await using var holder = ClientOf(Connect(), "a");
-        var held = await holder.AcquireAsync("job");
         var connection = Connect();
+        connection.Level = GroupLevel.AbsentWaiters;
+        await using var holder = ClientOf(connection, "a");
+        var held = await holder.AcquireAsync("job");
         var open = RequestAsync(connection, TimeSpan.FromSeconds(5));
         await Poll.UntilPassedAsync(async () => Assert.Single((await holder.InspectAsync("job")).Waiting));
 
-        Assert.IsType<Waiting>(await RequestAsync(connection, TimeSpan.Zero));
+        Assert.True(Assert.IsType<Waiting>(await RequestAsync(connection, TimeSpan.Zero)).PassesOver);
         await held!.DisposeAsync();
 
         Assert.IsType<Granted>(await open.WaitAsync(TimeSpan.FromSeconds(30)));
