@@ -17,6 +17,8 @@ public sealed class LockWrapperTests : IAsyncLifetime
     // process when the signal arrives, because a shell that has just forked may run its trap twice.
     private const string Worker = "trap 'kill \\$!; echo cleans; read line; exit' TERM HUP QUIT; sleep 600 & echo works; wait";
 
+    private const string Tool = "src/Raft.Tool/bin/Release/net10.0/raftctl.dll";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private long _logTime;
@@ -41,7 +43,7 @@ public sealed class LockWrapperTests : IAsyncLifetime
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Terminate)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Hangup)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Quit)]
-    [InlineData("src/Raft.Tool/bin/Release/net10.0/raftctl.dll", Signal.Terminate)]
+    [InlineData(Tool, Signal.Terminate)]
     internal async Task Lock_is_held_after_a_signal_until_all_child_processes_have_exited(string program, Signal signal)
     {
         using var wrapper = Start(program, $"sh -c \"{Worker}\"; true");
@@ -60,7 +62,7 @@ public sealed class LockWrapperTests : IAsyncLifetime
 
     [LinuxTheory(SkipReason.ProcessTree)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll")]
-    [InlineData("src/Raft.Tool/bin/Release/net10.0/raftctl.dll")]
+    [InlineData(Tool)]
     public async Task Killing_the_wrapper_kills_the_command(string program)
     {
         using var wrapper = Start(program, "sh -c 'echo works; sleep 600'; true");
@@ -97,6 +99,46 @@ public sealed class LockWrapperTests : IAsyncLifetime
         wrapper.Kill();
 
         Assert.Null(await ReadLineAsync(wrapper));
+    }
+
+    [UnixFact(SkipReason.Shell)]
+    public async Task Command_gets_the_token_and_its_exit_releases_the_lock()
+    {
+        using var wrapper = Start(Tool, "exit $RAFT_LOCK_TOKEN");
+
+        Assert.Empty(await wrapper.StandardError.ReadToEndAsync().WaitAsync(Timeout));
+        await wrapper.WaitForExitAsync().WaitAsync(Timeout);
+        using var next = await _host.Client.PostAsync("/locks/l?owner=a", null);
+        using var granted = JsonDocument.Parse(await next.Content.ReadAsStringAsync());
+        Assert.InRange(wrapper.ExitCode, 1, granted.RootElement.GetProperty("token").GetInt64() - 1);
+    }
+
+    [UnixFact(SkipReason.Shell)]
+    [Trait("Category", LongTest.Category)]
+    public async Task Command_is_killed_when_the_lock_expires()
+    {
+        using var wrapper = Start(Tool, "echo works; exec sleep 600", "--ttl", "6");
+        Assert.Equal("works", await ReadLineAsync(wrapper));
+
+        Volatile.Write(ref _logTime, 60_000);
+
+        Assert.Equal(
+            "sh was killed: this owner's hold has expired, and another owner may have the lock\n",
+            await wrapper.StandardError.ReadToEndAsync().WaitAsync(Timeout));
+        await wrapper.WaitForExitAsync().WaitAsync(Timeout);
+        Assert.Equal(1, wrapper.ExitCode);
+    }
+
+    [LinuxFact(SkipReason.ProcessTree)]
+    public async Task Lock_is_held_while_each_background_process_starts_the_next_and_exits()
+    {
+        using var directory = new TemporaryDirectory();
+        using var wrapper = Start(
+            Tool, $"next() {{ if [ $1 = 0 ]; then touch '{directory["done"]}'; else next $(($1 - 1)) & fi; }}; next 500");
+
+        await wrapper.WaitForExitAsync().WaitAsync(Timeout);
+
+        Assert.True(File.Exists(directory["done"]));
     }
 
     [LinuxFact(SkipReason.ProcessTree)]
@@ -166,7 +208,7 @@ public sealed class LockWrapperTests : IAsyncLifetime
     /// <summary>Runs a command that exits with 7, and leaves a process behind that waits for a line of input.</summary>
     private async Task<Process> StartOrphanAsync(params string[] options)
     {
-        var wrapper = Start("src/Raft.Tool/bin/Release/net10.0/raftctl.dll", "exec 3<&0; head -n 1 <&3 & exit 7", options);
+        var wrapper = Start(Tool, "exec 3<&0; env -i head -n 1 <&3 & exit 7", options);
         Assert.Contains(
             "holds the lock until", await wrapper.StandardError.ReadLineAsync().WaitAsync(Timeout), StringComparison.Ordinal);
         return wrapper;

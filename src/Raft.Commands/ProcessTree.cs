@@ -1,25 +1,36 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using System.Text;
 
 namespace Raft.Commands;
 
-/// <summary>Finds and signals Unix processes together with their descendants.</summary>
+/// <summary>Finds and signals Unix processes together with their descendants. Only Linux lists them, in <c>/proc</c>.</summary>
 internal static class ProcessTree
 {
-    private const int SigKill = 9;
     private const int SigCont = 18;
     private const int SigStop = 19;
+    private const int SetChildSubreaper = 36;
+    private const int NoHang = 1;
 
-    /// <summary>
-    /// Sends a signal to processes and all their descendants. Descendants are found through <c>/proc</c>, so outside Linux only
-    /// the processes themselves are signalled.
-    /// </summary>
-    /// <param name="roots">The ids of the root processes.</param>
-    /// <param name="signal">The signal number.</param>
-    /// <param name="before">On Linux, called with the target processes before they are signalled.</param>
-    public static void Signal(List<int> roots, int signal, Action<IEnumerable<Member>> before)
+    /// <summary>On Linux, makes this process the parent of each descendant whose own parent exits.</summary>
+    /// <exception cref="System.ComponentModel.Win32Exception">The kernel has refused.</exception>
+    public static void AdoptOrphans()
+    {
+        if (OperatingSystem.IsLinux() && Control(SetChildSubreaper, 1, 0, 0, 0) != 0)
+        {
+            throw new System.ComponentModel.Win32Exception();
+        }
+    }
+
+    /// <summary>Returns the children of this process, also those that have exited and are not reaped yet.</summary>
+    public static List<int> FindChildren() => OperatingSystem.IsLinux()
+        ? [.. Read().Where(static member => member.Parent == Environment.ProcessId).Select(static member => member.Id)]
+        : [];
+
+    /// <summary>Reaps an adopted child, and returns whether it had exited.</summary>
+    public static bool TryReap(int child) => Wait(child, 0, NoHang) != 0;
+
+    /// <summary>Sends a signal to processes and, on Linux, to all their descendants.</summary>
+    public static void Signal(List<int> roots, int signal)
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -28,73 +39,19 @@ internal static class ProcessTree
         }
 
         // Suspend each process before looking for its children, so that it cannot start new ones during the traversal.
-        var members = new Dictionary<int, Member>();
-        for (var found = Read().Where(member => roots.Contains(member.Id)).ToList(); found.Count > 0;)
+        var members = new List<int>();
+        for (var found = roots; found.Count > 0;)
         {
-            foreach (var member in found)
-            {
-                members.Add(member.Id, member);
-                _ = Send(member.Id, SigStop);
-            }
-
-            found = [.. Read().Where(member => members.ContainsKey(member.Parent) && !members.ContainsKey(member.Id))];
+            found.ForEach(static member => _ = Send(member, SigStop));
+            members.AddRange(found);
+            found = [.. Read().Where(one => members.Contains(one.Parent)).Select(static one => one.Id).Except(members)];
         }
 
-        before(members.Values);
-        foreach (var member in members.Keys)
-        {
-            _ = Send(member, signal);
-        }
-
-        foreach (var member in members.Keys)
-        {
-            _ = Send(member, SigCont);
-        }
+        members.ForEach(member => _ = Send(member, signal));
+        members.ForEach(static member => _ = Send(member, SigCont));
     }
 
-    /// <summary>Returns the given processes that are still running.</summary>
-    public static ImmutableArray<Member> Running(ImmutableArray<Member> members) => members.IsEmpty
-        ? []
-        : [.. Read().Where(current => members.Any(recorded => (recorded.Id, recorded.Started) == (current.Id, current.Started)))];
-
-    /// <summary>Returns the processes whose environment contains a marker. Outside Linux, there are none.</summary>
-    public static ImmutableArray<Member> FindMarked(string marker)
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            return [];
-        }
-
-        // One scan misses a process that is just forking and exiting, or replacing its program.
-        var bytes = Encoding.ASCII.GetBytes(marker);
-        return Scan() is { IsEmpty: false } found ? found : Scan();
-
-        ImmutableArray<Member> Scan() => [.. Read().Where(member => HasMarker(member.Id, bytes))];
-    }
-
-    /// <summary>Kills the given processes that are still running.</summary>
-    public static void Kill(ImmutableArray<Member> members)
-    {
-        foreach (var member in Running(members))
-        {
-            _ = Send(member.Id, SigKill);
-        }
-    }
-
-    private static bool HasMarker(int id, byte[] marker)
-    {
-        try
-        {
-            return File.ReadAllBytes($"/proc/{id}/environ").AsSpan().IndexOf(marker) >= 0;
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            // The process has exited, or belongs to another user.
-            return false;
-        }
-    }
-
-    private static IEnumerable<Member> Read()
+    private static IEnumerable<(int Id, int Parent)> Read()
     {
         foreach (var directory in Directory.EnumerateDirectories("/proc"))
         {
@@ -108,19 +65,15 @@ internal static class ProcessTree
             {
                 text = File.ReadAllText($"{directory}/stat");
             }
-            catch (IOException)
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                // The process has exited in the meantime.
+                // The process has exited in the meantime, or /proc hides those of other users.
                 continue;
             }
 
             // The command name before these fields may contain spaces and parentheses; see proc(5).
             var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
-            if (fields[0] is not ("Z" or "X"))
-            {
-                yield return new Member(
-                    id, int.Parse(fields[1], CultureInfo.InvariantCulture), long.Parse(fields[19], CultureInfo.InvariantCulture));
-            }
+            yield return (id, int.Parse(fields[1], CultureInfo.InvariantCulture));
         }
     }
 
@@ -128,9 +81,11 @@ internal static class ProcessTree
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Send(int process, int signal);
 
-    /// <summary>A process in the tree.</summary>
-    /// <param name="Id">The process id, which may be reused later.</param>
-    /// <param name="Parent">The id of the parent, or of the process that adopted it.</param>
-    /// <param name="Started">The start time, in clock ticks since boot.</param>
-    public readonly record struct Member(int Id, int Parent, long Started);
+    [DllImport("libc", EntryPoint = "waitpid")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Wait(int process, nint status, int options);
+
+    [DllImport("libc", EntryPoint = "prctl", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Control(int option, nuint second, nuint third, nuint fourth, nuint fifth);
 }

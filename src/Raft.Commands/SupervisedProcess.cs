@@ -6,17 +6,24 @@ namespace Raft.Commands;
 
 /// <summary>
 /// A child process that cannot outlive this process, together with its descendants. Termination signals are forwarded to it.
-/// On Unix, a watchdog shell sees end-of-file on its standard input if this process is killed, and then kills the child. On
-/// Linux, a descendant whose parent has exited is found by a marker in the environment that it has inherited.
+/// On Unix, a watchdog shell sees end-of-file on its standard input if this process is killed, and then kills the child.
 /// </summary>
+/// <remarks>
+/// On Linux, this process adopts each descendant whose parent exits, and so knows when the last one has. It takes each
+/// further child for such an orphan, so it must start no others.
+/// </remarks>
 internal sealed class SupervisedProcess : IDisposable
 {
     private const string Shell = "/bin/sh";
+    private const string SetSid = "/usr/bin/setsid";
+    private const int SigKill = 9;
+    private const int SigTerm = 15;
 
     private const string MarkerVariable = "RAFT_LOCK_WRAPPER";
 
     /// <summary>
     /// The watchdog's shell script. It suspends each process before listing its children, so that no new ones can be started.
+    /// It finds those whose ids it has not received yet by a marker in their environment.
     /// </summary>
     private const string WatchdogScript = """
         trap '' HUP INT QUIT TERM
@@ -33,18 +40,20 @@ internal sealed class SupervisedProcess : IDisposable
         """;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ReapInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
-    private readonly string _marker = Guid.NewGuid().ToString("N");
     private readonly Process _process;
     private readonly ImmutableArray<PosixSignalRegistration> _signals;
+
+    // A script may have started these before it replaced itself with this program.
+    private readonly List<int> _inherited = ProcessTree.FindChildren();
 
     private Process? _watchdog;
     private bool _isStarted;
     private bool _isKilled;
-
-    // The descendants that have received a signal, or have outlived the child.
-    private ImmutableArray<ProcessTree.Member> _tracked = [];
+    private bool _isSignalled;
+    private List<int> _orphans = [];
 
     public SupervisedProcess(ProcessStartInfo start)
     {
@@ -54,9 +63,12 @@ internal sealed class SupervisedProcess : IDisposable
             PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt),
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => ForwardSignal(signal, 1)),
             PosixSignalRegistration.Create(PosixSignal.SIGQUIT, signal => ForwardSignal(signal, 3)),
-            PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => ForwardSignal(signal, 15)),
+            PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => ForwardSignal(signal, SigTerm)),
         ];
     }
+
+    /// <summary>The roots of the supervised processes that are still running.</summary>
+    private List<int> Roots => _process.HasExited ? _orphans : [_process.Id, .. _orphans];
 
     /// <summary>Starts the watchdog and the child process.</summary>
     /// <exception cref="System.ComponentModel.Win32Exception">The process cannot be started.</exception>
@@ -64,10 +76,13 @@ internal sealed class SupervisedProcess : IDisposable
     {
         lock (_lock)
         {
-            _process.StartInfo.Environment[MarkerVariable] = _marker;
+            ProcessTree.AdoptOrphans();
             if (File.Exists(Shell))
             {
-                _watchdog = Process.Start(new ProcessStartInfo(Shell, ["-c", WatchdogScript, "watcher", _marker])
+                // In a session of its own, the watchdog survives a SIGKILL to this process's group.
+                var marker = _process.StartInfo.Environment[MarkerVariable] = Guid.NewGuid().ToString("N");
+                string[] command = [.. File.Exists(SetSid) ? [SetSid] : Array.Empty<string>(), Shell, "-c", WatchdogScript];
+                _watchdog = Process.Start(new ProcessStartInfo(command[0], [.. command[1..], "watcher", marker])
                 {
                     RedirectStandardInput = true,
                     RedirectStandardOutput = true,
@@ -79,7 +94,7 @@ internal sealed class SupervisedProcess : IDisposable
 
             _process.Start();
             _isStarted = true;
-            UpdateWatchdog([_process.Id]);
+            UpdateWatchdog();
         }
     }
 
@@ -88,14 +103,21 @@ internal sealed class SupervisedProcess : IDisposable
     /// <returns>The child's exit code.</returns>
     public async Task<int> WaitForExitAsync(Action<IEnumerable<int>> onOutlived)
     {
-        await _process.WaitForExitAsync(CancellationToken.None);
-        if (!WasSignalled() && FindRemaining() is [_, ..] remaining)
+        var exit = _process.WaitForExitAsync(CancellationToken.None);
+        while (await Task.WhenAny(exit, Task.Delay(ReapInterval)) != exit)
         {
-            onOutlived(remaining.Select(static member => member.Id));
+            CollectOrphans();
         }
 
-        while (FindRemaining() is [_, ..])
+        var isReported = false;
+        while (CollectOrphans())
         {
+            if (!isReported && !Volatile.Read(ref _isSignalled) && _orphans is [_, ..] running)
+            {
+                isReported = true;
+                onOutlived(running);
+            }
+
             await Task.Delay(PollInterval);
         }
 
@@ -107,9 +129,9 @@ internal sealed class SupervisedProcess : IDisposable
     {
         lock (_lock)
         {
-            _isKilled = true;
+            _isKilled = _isSignalled = true;
             _process.Kill(entireProcessTree: true);
-            ProcessTree.Kill([.. _tracked, .. ProcessTree.FindMarked(_marker)]);
+            CollectOrphans();
         }
     }
 
@@ -125,47 +147,36 @@ internal sealed class SupervisedProcess : IDisposable
         _process.Dispose();
     }
 
-    private ImmutableArray<ProcessTree.Member> FindRemaining()
+    /// <summary>
+    /// Reaps the orphans that have exited, and returns whether there were any, running or not. One that has just exited may have
+    /// left a child that the search missed, so only a search without any shows that all have ended.
+    /// </summary>
+    private bool CollectOrphans()
     {
         lock (_lock)
         {
-            // Drop processes that have exited, because their ids may be reused.
-            Track(ProcessTree.Running(_tracked) is { IsEmpty: false } running ? running : ProcessTree.FindMarked(_marker));
+            // .NET reaps the two processes that it has started.
+            var found = ProcessTree.FindChildren().Except(_inherited).ToList();
+            found.RemoveAll(id => id == _process.Id && !_process.HasExited);
+            found.RemoveAll(id => id == _watchdog?.Id && !_watchdog.HasExited);
+            _orphans = found.FindAll(static id => !ProcessTree.TryReap(id));
+            UpdateWatchdog();
             if (_isKilled)
             {
-                // These were started while their parents were being killed.
-                ProcessTree.Kill(_tracked);
+                ProcessTree.Signal(_orphans, SigKill);
             }
 
-            return _tracked;
+            return found.Count > 0;
         }
-    }
-
-    /// <summary>
-    /// Records processes and sends them to the watchdog. A signal may end the parent through which the watchdog would otherwise
-    /// find them.
-    /// </summary>
-    private void Track(ImmutableArray<ProcessTree.Member> members)
-    {
-        _tracked = members;
-        UpdateWatchdog(members.Select(static member => member.Id));
     }
 
     /// <summary>Sends process ids to the watchdog, which kills those in the last line that it received.</summary>
-    private void UpdateWatchdog(IEnumerable<int> processes)
+    private void UpdateWatchdog()
     {
         if (_watchdog is { HasExited: false })
         {
-            _watchdog.StandardInput.WriteLine(string.Join(' ', processes));
+            _watchdog.StandardInput.WriteLine(string.Join(' ', Roots));
             _watchdog.StandardInput.Flush();
-        }
-    }
-
-    private bool WasSignalled()
-    {
-        lock (_lock)
-        {
-            return _isKilled || !_tracked.IsEmpty;
         }
     }
 
@@ -177,7 +188,7 @@ internal sealed class SupervisedProcess : IDisposable
         {
             if (_isStarted && _process.HasExited)
             {
-                ForwardSignal(context, 15);
+                ForwardSignal(context, SigTerm);
             }
         }
     }
@@ -192,16 +203,15 @@ internal sealed class SupervisedProcess : IDisposable
                 return;
             }
 
+            _isSignalled = true;
             if (OperatingSystem.IsWindows())
             {
                 _process.Kill(entireProcessTree: true);
             }
             else
             {
-                var roots = ProcessTree.FindMarked(_marker).Select(static member => member.Id);
-                ProcessTree.Signal(
-                    _process.HasExited ? [.. roots] : [_process.Id, .. roots], signal,
-                    members => Track([.. _tracked.Union(members)]));
+                CollectOrphans();
+                ProcessTree.Signal(Roots, signal);
             }
         }
     }

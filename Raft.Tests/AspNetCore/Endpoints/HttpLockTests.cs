@@ -309,35 +309,15 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.Equal(3, (await SendAsync(HttpMethod.Post, "/counters/c?add=-2")).Number("value"));
     }
 
-    [UnixFact(SkipReason.Shell)]
+    [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Lock_command_runs_its_child_under_the_lock_and_then_releases_it()
+    public async Task Lock_command_fails_while_another_owner_holds_the_lock()
     {
-        var (exit, error) = await RunAsync("lock", "run", "l", "--", "sh", "-c", "exit $RAFT_LOCK_TOKEN");
-        var token = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
-        Assert.Equal(string.Empty, error);
-        Assert.InRange(exit, 1, token - 1);
+        await SendAsync(HttpMethod.Post, "/locks/l?owner=a");
 
         Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "run", "l", "--", "true"));
         Assert.Equal(
             (1, "'l' is held by a\n"), await RunAsync("lock", "run", "l", "--wait", "3", "--", "true"), FailedAfterWaiting);
-        await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={token}");
-        Assert.Equal((0, string.Empty), await RunAsync("lock", "run", "l", "--", "true"));
-    }
-
-    [UnixFact(SkipReason.Shell)]
-    [Trait("Category", LongTest.Category)]
-    public async Task Lock_command_kills_its_child_when_the_lock_expires()
-    {
-        var running = RunAsync("lock", "run", "l", "--ttl", "5", "--", "sleep", "60");
-        while ((await SendAsync(HttpMethod.Get, "/locks/l")).Body.GetProperty("holders").GetArrayLength() == 0)
-        {
-            Assert.False(running.IsCompleted);
-        }
-
-        Volatile.Write(ref _logTime, 5_001);
-        Assert.Equal(
-            (1, "sleep was killed: this owner's hold has expired, and another owner may have the lock\n"), await running);
     }
 
     private static bool FailedAfterWaiting((int Exit, string Error) expected, (int Exit, string Error) actual) =>
