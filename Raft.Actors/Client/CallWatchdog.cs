@@ -1,3 +1,5 @@
+using Raft.Actors.Common.Dispatch;
+
 namespace Raft.Actors.Client;
 
 /// <summary>A call that a <see cref="CallWatchdog"/> watches.</summary>
@@ -28,15 +30,15 @@ internal sealed class CallWatchdog(TimeProvider time)
     private TimeSpan Now => time.GetElapsedTime(_createdAt);
 
     /// <summary>Creates the watchdog of a client's actor.</summary>
-    public static CallWatchdog Watch(IActorRef actor, TimeProvider time)
+    public static CallWatchdog Watch(IActorRef actor, ClientEnvironment environment)
     {
-        var watchdog = new CallWatchdog(time);
+        var watchdog = new CallWatchdog(environment.Time);
         _ = WatchAsync();
         return watchdog;
 
         async Task WatchAsync()
         {
-            if (await actor.WatchAsync().ConfigureAwait(false))
+            if (await environment.WatchAsync(actor).ConfigureAwait(false))
             {
                 watchdog.OnActorStopped();
             }

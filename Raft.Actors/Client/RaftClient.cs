@@ -62,7 +62,7 @@ public sealed partial class RaftClient
         Actor = actor;
         Settings = settings;
         Environment = ClientEnvironment.Of(actor);
-        _watchdog = new(() => CallWatchdog.Watch(actor, Time));
+        _watchdog = new(() => CallWatchdog.Watch(actor, Environment));
     }
 
     /// <summary>Creates a client for the test kit, whose actor responds before <c>Tell</c> returns, and never stops.</summary>

@@ -41,6 +41,22 @@ public sealed class DeterminismTests
     }
 
     [Fact]
+    public void Call_of_a_stopped_client_ends_on_the_simulations_thread() => ScriptedCluster.Run(
+        "ledger",
+        async (cluster, service) =>
+        {
+            var thread = Environment.CurrentManagedThreadId;
+            var client = service.StartFrontEnd();
+            await client.RequestAsync<RaftStatus>(new GetStatus());
+
+            cluster.World.System.Stop(client.Actor);
+            var failed = await Assert.ThrowsAsync<RaftRequestException>(() => client.RequestAsync<RaftStatus>(new GetStatus()));
+
+            Assert.IsType<ClientStopped>(failed.Failure);
+            Assert.Equal(thread, Environment.CurrentManagedThreadId);
+        });
+
+    [Fact]
     public void Trace_text_is_reproducible_and_recording_it_does_not_change_the_hash()
     {
         var first = Run.Run(7, Short with { KeepsText = true });

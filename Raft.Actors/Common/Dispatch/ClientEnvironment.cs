@@ -36,6 +36,9 @@ internal class ClientEnvironment
     public virtual IActorRef Resolve(IActorRefProvider provider, string address, string name) =>
         provider.ResolveCurrent($"{address}/user/{name}");
 
+    /// <summary>Returns true once an actor has stopped. Akka's own task continues on the thread pool.</summary>
+    public virtual Task<bool> WatchAsync(IActorRef actor) => actor.WatchAsync();
+
     /// <summary>Returns a logger of a client's actor system.</summary>
     public virtual ILoggingAdapter GetLogger(IActorRef client, Type source) =>
         Akka.Event.Logging.GetLogger(((IInternalActorRef)client).Provider.Settings.System, source);

@@ -81,6 +81,8 @@ internal sealed class SimulatedCluster : ClientEnvironment
 
     public TimeSpan Now => World.Elapsed;
 
+    public override Task<bool> WatchAsync(IActorRef actor) => new StopWatcher((IInternalActorRef)actor).WatchAsync();
+
     public override long NewId() => (long)(_ids.NextBits() >> 1);
 
     public long NextNumber() => ++_lastNumber;
