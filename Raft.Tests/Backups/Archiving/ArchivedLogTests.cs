@@ -77,6 +77,38 @@ public sealed class ArchivedLogTests : IDisposable
         Assert.Equal(written, await DigestAsync(log.ReadAgainAsync(copies, default)));
     }
 
+    [Theory]
+    [InlineData(10, LastIndex, true)]
+    [InlineData(10, 20, true)]
+    [InlineData(9, 20, true)]
+    [InlineData(11, 20, false)]
+    public async Task Damaged_segment_is_skipped_only_if_the_next_has_its_entries(int first, int last, bool isCovered)
+    {
+        await WriteAsync(after: 1, upTo: 9);
+        var intact = Directory.GetFiles(_directory["store"], "*.log", SearchOption.AllDirectories);
+        await WriteAsync(after: 9, upTo: 15);
+        var damaged = Directory.GetFiles(_directory["store"], "*.log", SearchOption.AllDirectories).Except(intact).Single();
+        await File.WriteAllTextAsync(damaged, "cut");
+        await WriteAsync(after: first - 1, upTo: last);
+        await (last < LastIndex ? WriteAsync(after: last, upTo: LastIndex) : Task.CompletedTask);
+
+        var reading = DigestAsync((await ListAsync()).ReadAsync(default));
+
+        if (isCovered)
+        {
+            Assert.Equal(Between(1, LastIndex).Select(static index => DigestOf(EntryAt(index))), await reading);
+        }
+        else
+        {
+            var failure = await Assert.ThrowsAsync<InvalidDataException>(() => reading);
+            Assert.Contains(Path.GetFileName(damaged), failure.Message, StringComparison.Ordinal);
+        }
+
+        Task WriteAsync(long after, long upTo) => _folder.WriteAsync(
+            new ArchiveSegment(LogPosition.Of(EntryAt(after)), [.. Between(after, upTo).Select(static one => EntryAt(one))], []),
+            default);
+    }
+
     [Fact]
     public async Task Requests_in_flight_reach_their_limits_but_stay_within_them()
     {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using Raft.Actors.Protocol.Stored;
 using Raft.Actors.StateMachine.Replica.Messages;
 using Raft.Actors.Storage.Log;
@@ -78,9 +79,27 @@ internal sealed class ArchivedLog(
         IAsyncEnumerable<DownloadedSegment> downloads, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var previous = start;
+        ExceptionDispatchInfo? damage = null;
         await foreach (var downloaded in downloads.ConfigureAwait(false))
         {
-            var segment = await folder.ReadAsync(downloaded, cancellationToken).ConfigureAwait(false);
+            if (!downloaded.Stored.Continues(previous.Index))
+            {
+                damage?.Throw();
+            }
+
+            ArchiveSegment segment;
+            try
+            {
+                segment = await folder.ReadAsync(downloaded, cancellationToken).ConfigureAwait(false);
+                damage = null;
+            }
+            catch (InvalidDataException invalid)
+            {
+                // A failed upload may arrive damaged, after its retry was checked. That one is next, and has the same entries.
+                damage ??= ExceptionDispatchInfo.Capture(invalid);
+                continue;
+            }
+
             var overlap = (int)(previous.Index + 1 - segment.Entries[0].Index);
             var expected = overlap == 0 ? segment.Previous : LogPosition.Of(segment.Entries[overlap - 1]);
 
@@ -96,6 +115,8 @@ internal sealed class ArchivedLog(
             previous = LogPosition.Of(segment.Entries[end - 1]);
             yield return segment with { Entries = segment.Entries[overlap..end] };
         }
+
+        damage?.Throw();
     }
 
     private ReplayPlan WithCheck(ReplayPlan plan, ConsistencyCheck check)
