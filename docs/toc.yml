@@ -64,6 +64,8 @@
     href: operations/monitoring.md
   - name: Discovery
     href: operations/discovery.md
+  - name: Zones and sites
+    href: operations/sites.md
   - name: Tuning
     href: operations/tuning.md
   - name: Capacity planning

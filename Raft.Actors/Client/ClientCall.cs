@@ -49,6 +49,18 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// </summary>
     public bool IsLocalRead => _request is Read && !IsForLeader;
 
+    /// <summary>Whether the request is a read that a voter in the client's own process serves, or else forwards.</summary>
+    public bool IsDefaultRead => _request is Read { Consistency: ReadConsistency.Linearizable };
+
+    /// <summary>Whether a member can get the request served, if the client cannot reach the leader.</summary>
+    public bool MayTakeDetour => _rules.Forwarding != ForwardingMode.Never;
+
+    /// <summary>Whether the last attempt went to a follower, with the request to serve or forward it.</summary>
+    public bool IsAtStandIn { get; set; }
+
+    /// <summary>The time that the last attempt may need to cross a thin link, behind the client's other commands.</summary>
+    public TimeSpan UploadTime { get; set; }
+
     /// <summary>The size of the command or query if it is raw bytes or already serialized; otherwise 0.</summary>
     public long PayloadBytes => _request is Apply or Read ? _rules.Bytes : 0;
 
@@ -138,11 +150,17 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
         var remaining = Deadline > now ? Deadline - now : TimeSpan.Zero;
         return _request switch
         {
-            Read read =>
-                read with { Group = group, Id = ReadId, Timeout = read.Timeout <= remaining ? read.Timeout : remaining },
+            Read read => read with
+            {
+                Group = group,
+                MayBeForwarded = IsAtStandIn,
+                Id = ReadId,
+                Timeout = read.Timeout <= remaining ? read.Timeout : remaining,
+            },
             Apply apply when Session is not null && OnOverload != OverloadPolicy.Overtake =>
-                apply with { Group = group, Session = Session, Timeout = remaining },
-            GroupBoundRequest => (GroupBoundRequest)Request with { Group = group },
+                apply with { Group = group, MayBeForwarded = IsAtStandIn, Session = Session, Timeout = remaining },
+            GroupBoundRequest bound =>
+                (GroupBoundRequest)Request with { Group = group, MayBeForwarded = IsAtStandIn || bound.MayBeForwarded },
             _ => _request,
         };
     }

@@ -63,6 +63,9 @@ internal sealed class ClientSessionState(ActorPath clientPath)
     /// <summary>The number of pending commands.</summary>
     public int Count => _pending.Count;
 
+    /// <summary>The size of the pending commands.</summary>
+    public long PendingBytes => _pendingBytes;
+
     /// <summary>The oldest pending command; null if there is none. It may belong to a session that has ended.</summary>
     public ClientCall? Oldest => _pending.First?.Value;
 

@@ -27,6 +27,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     private bool _isLocalServerDown;
     private bool _hasLocalServerHadData;
     private bool _isProvisional;
+    private bool _isLocalServerVoter;
 
     /// <summary>
     /// Whether the leader's configuration replaces the contacts. False if the contacts are maintained externally, by
@@ -36,6 +37,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     /// <summary>The leader's address; null if it is unknown.</summary>
     public string? Leader { get; private set; }
+
+    public Detour Detour { get; } = new();
 
     /// <summary>
     /// The group's identity; none until a leader or the local server has reported it. Each request names it
@@ -107,15 +110,27 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return _localAddress;
         }
 
-        if (Leader is not null && (call.IsForLeader || call is { Attempts: 0, Poll.PrefersLeader: true }))
+        if (call is { Attempts: 0, IsDefaultRead: true } && _isLocalServerVoter && !IsAvoided(_localAddress, now)
+            && Detour.Includes(_localAddress))
+        {
+            return _localAddress;
+        }
+
+        if (Detour.Member is { } member && call.MayTakeDetour)
+        {
+            return member;
+        }
+
+        var prefersLeader = call is { Attempts: 0, Poll.PrefersLeader: true } && Detour.Member is null;
+        if (Leader is not null && (call.IsForLeader || prefersLeader))
         {
             return Leader;
         }
 
-        var all = ListUsable();
+        var all = call.IsForLeader ? ListUsable() : ListUsable().RemoveAll(address => !Detour.Includes(address));
         if (all.IsEmpty)
         {
-            return null;
+            return call.IsForLeader ? null : Detour.Member;
         }
 
         // Each watch rotates through the servers independently. With a shared rotation, three watches on three servers would
@@ -132,6 +147,10 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         _next = call.Poll is null ? position + 1 : _next;
         return all[position];
     }
+
+    /// <summary>Returns whether the server that was selected for a call is meant to stand in for the leader.</summary>
+    public bool IsStandIn(ClientCall call, string? address) => call.MayTakeDetour && address is not null
+        && (address == Detour.Member || (call is { Attempts: 0, IsDefaultRead: true } && IsLocal(address) && address != Leader));
 
     /// <summary>
     /// Returns the server at a position in this order: the local server, the leader, the others. Returns null past the end.
@@ -206,26 +225,45 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return;
         }
 
-        if (!MayAdoptLeader(address, status, now))
+        if (MayAdoptLeader(address, status, now))
         {
-            return;
+            Detour.End();
+            Adopt(address, status);
+        }
+    }
+
+    /// <summary>Begins a detour through a member, given the leader's status. Returns whether it has.</summary>
+    public bool TryBeginDetour(string member, RaftStatus leader, TimeSpan now)
+    {
+        if (!IsUsable(member) || !MayAdoptLeader(leader.LeaderAddress!, leader, now))
+        {
+            return false;
         }
 
+        Detour.Begin(member);
+        Adopt(leader.LeaderAddress!, leader);
+        return true;
+    }
+
+    private void Adopt(string leader, RaftStatus status)
+    {
         var wasBound = IsBound;
         _contradictedSince = null;
-        Leader = address;
-        Identity = identity;
+        Leader = leader;
+        Identity = status.Identity;
         _term = status.Term;
         _isProvisional = status.Configuration.IsWaiting && !wasBound;
+        var servers = status.Configuration.Servers;
+        _isLocalServerVoter = servers.Any(server => server.Suffrage == Suffrage.Voter && IsLocal(server.Address));
         if (FollowsMembership)
         {
             // A nonvoter may be lagging or distant, so it receives requests only if it is listed in the contacts.
             var listed = contacts();
             _members =
             [
-                address,
-                .. status.Configuration.Servers
-                    .Where(server => server.Id != status.ServerId && server.Address != address)
+                leader,
+                .. servers
+                    .Where(server => server.Id != status.ServerId && server.Address != leader)
                     .Where(server => server.Suffrage == Suffrage.Voter || listed.Contains(server.Address))
                     .Select(static server => server.Address),
             ];
@@ -330,7 +368,11 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     }
 
     /// <summary>Forgets the group, and starts again from the contacts.</summary>
-    public void Forget() => (Identity, Leader, _members, _term) = (default, null, [], 0);
+    public void Forget()
+    {
+        (Identity, Leader, _members, _term, _isLocalServerVoter) = (default, null, [], 0, false);
+        Detour.End();
+    }
 
     /// <summary>Returns whether a server has recently failed to respond.</summary>
     public bool IsAvoided(string address, TimeSpan now) => _avoidedUntil.TryGetValue(address, out var until) && now < until;

@@ -20,6 +20,9 @@ internal sealed partial class RaftClientActor
     // After a hint that the leader is gone, the client looks this often for the next one, for one check interval.
     private static readonly TimeSpan ElectionCheckInterval = TimeSpan.FromMilliseconds(10);
 
+    // A probe overtakes the commands that wait for a thin link, but not the one that is being sent.
+    private static readonly TimeSpan MaxProbeDelay = TimeSpan.FromSeconds(5);
+
     private readonly Dictionary<string, Probe> _probes = [];
     private readonly HashSet<string> _probedInRound = [];
     private bool _isCheckScheduled;
@@ -32,6 +35,8 @@ internal sealed partial class RaftClientActor
     /// The time without a response after which the client probes the servers, and the interval between rounds of probes.
     /// </summary>
     private TimeSpan CheckInterval => _settings.AttemptTimeout / 8;
+
+    private TimeSpan ProbeDelay => new(Math.Min(GetUploadTime(_mainSession.PendingBytes).Ticks, MaxProbeDelay.Ticks));
 
     /// <inheritdoc />
     protected override void PreStart()
@@ -117,7 +122,8 @@ internal sealed partial class RaftClientActor
         var now = Now;
 
         // A call older than the attempt timeout has already been resent, or is inherently slow, such as adding a voter.
-        if (_isViewSuspect || _calls.All.Any(call => IsLate(call, now) && now - call.SentAt < _settings.AttemptTimeout))
+        if (_isViewSuspect
+            || _calls.All.Any(call => IsLate(call, now) && now - call.SentAt < _settings.AttemptTimeout + call.UploadTime))
         {
             ProbeRound(_servers.All);
         }
@@ -143,44 +149,69 @@ internal sealed partial class RaftClientActor
     {
         foreach (var address in addresses.Where(address => _probedInRound.Add(address) && !_probes.ContainsKey(address)))
         {
-            var probe = _probes[address] = new Probe(address, Now);
-            probe.ReplyTo = new ResponseRef(Self, probe, _mainSession.ClientPath);
-            Timers.StartSingleTimer(probe, probe, _settings.AttemptTimeout);
-            _resolve(address).Tell(new GetStatus(), probe.ReplyTo);
+            _servers.Detour.OnProbeSent(address, Now);
+            _probes[address] = SendProbe(address, new GetStatus());
         }
+    }
+
+    private Probe SendProbe(string address, GetStatus request)
+    {
+        var probe = new Probe(address, Now, isForRoute: request.MayBeForwarded);
+        probe.ReplyTo = new ResponseRef(Self, probe, _mainSession.ClientPath);
+        Timers.StartSingleTimer(probe, probe, _settings.AttemptTimeout + ProbeDelay);
+        _resolve(address).Tell(request, probe.ReplyTo);
+        return probe;
     }
 
     /// <summary>Updates the view with the result of a probe. The response is null if the probe timed out.</summary>
     private void OnProbeEnded(Probe probe, object? response)
     {
-        if (response is not (null or RaftStatus or RaftFailure) || _probes.GetValueOrDefault(probe.Address) != probe)
+        var open = probe.IsForRoute ? _routeProbes : _probes;
+        if (response is not (null or RaftStatus or RaftFailure) || open.GetValueOrDefault(probe.Address) != probe)
         {
             return;
         }
 
-        _probes.Remove(probe.Address);
+        open.Remove(probe.Address);
         Timers.Cancel(probe);
         probe.ReplyTo!.Close();
         var wasLeader = _servers.Leader == probe.Address;
+        var hadDetour = _servers.Detour.Member is not null;
+        if (probe.IsForRoute)
+        {
+            OnRouteProbeEnded(probe.Address, response);
+        }
+        else
+        {
+            OnServerProbeEnded(probe.Address, response);
+        }
+
+        var hasLostRoute = hadDetour
+            ? response is not RaftStatus { Role: RaftRole.Leader }
+            : wasLeader && _servers.Leader is null;
+        if (hasLostRoute && _servers.Detour.Member is null)
+        {
+            MarkViewSuspect();
+        }
+    }
+
+    private void OnServerProbeEnded(string address, object? response)
+    {
+        UpdateDetour(address, response);
         switch (response)
         {
             case RaftStatus status:
-                OnStatus(probe.Address, status);
+                OnStatus(address, status);
                 break;
             case Overloaded:
                 // Any server's mailbox may be full, so an overload says nothing about whether the server is the leader.
                 break;
             case RaftFailure failure:
-                _servers.RecordFailedProbe(probe.Address, failure);
+                _servers.RecordFailedProbe(address, failure);
                 break;
             default:
-                _servers.RecordTimeout(probe.Address, Now);
+                _servers.RecordTimeout(address, Now);
                 break;
-        }
-
-        if (wasLeader && _servers.Leader is null)
-        {
-            MarkViewSuspect();
         }
     }
 
@@ -198,7 +229,7 @@ internal sealed partial class RaftClientActor
 
         if (status.QueryDuration >= CheckInterval / 2)
         {
-            AwaitRunningReads(address, status.QueryDuration.Value);
+            AwaitRunningReads(address, status.Role == RaftRole.Leader, status.QueryDuration.Value);
         }
 
         var before = _servers.Current;
@@ -219,6 +250,7 @@ internal sealed partial class RaftClientActor
         if (_servers.Leader != address)
         {
             ProbeEach(FindReferrals(address, status));
+            ProbeRouteIfNeeded(address, status);
             return;
         }
 
@@ -256,10 +288,10 @@ internal sealed partial class RaftClientActor
     /// Keeps waiting for the reads of which one blocks a server. Sent again, it would block one replica after another. The reads
     /// that were sent after it began are only queued behind it, and may move.
     /// </summary>
-    private void AwaitRunningReads(string address, TimeSpan queryDuration)
+    private void AwaitRunningReads(string address, bool isLeader, TimeSpan queryDuration)
     {
         var now = Now;
-        KeepWaiting(call => call.Address == address && call.MayBeRunning(queryDuration, now));
+        KeepWaiting(call => (call.Address == address || (isLeader && call.IsAtStandIn)) && call.MayBeRunning(queryDuration, now));
     }
 
     /// <summary>Keeps waiting for the reads in a server's queue. Sent again, they would run twice, and lengthen it.</summary>
@@ -285,11 +317,12 @@ internal sealed partial class RaftClientActor
         }
     }
 
-    /// <summary>Moves the calls that are stuck at other servers to the leader, without waiting for their timers.</summary>
-    private void ResendTo(string leader)
+    /// <summary>Moves the calls that are stuck at other servers to the given one, without waiting for their timers.</summary>
+    private void ResendTo(string server, bool onlyWithDetour = false)
     {
         var now = Now;
-        var stuck = _calls.All.Where(call => !call.IsQueued && !call.IsParked && call.Address != leader && IsStuck(call, now));
+        var stuck = _calls.All.Where(call => !call.IsQueued && !call.IsParked && call.Address != server && IsStuck(call, now)
+            && (!onlyWithDetour || call.MayTakeDetour || !call.IsForLeader));
         foreach (var call in stuck.Order(ArrivalOrder).ToArray())
         {
             Send(call);
@@ -299,21 +332,25 @@ internal sealed partial class RaftClientActor
     private bool IsStuck(ClientCall call, TimeSpan now)
     {
         var mayResend = call.IsSafeToResend && IsLate(call, now) && now >= call.RunningUntil;
-        if (call.IsForLeader)
+        if (call.IsForLeader && (call.IsBackingOff || !call.IsAtStandIn))
         {
             return call.IsBackingOff || mayResend;
         }
 
-        // Any server can respond to this call, and the one that has it does not even respond to a probe.
-        return mayResend && _probes.TryGetValue(call.Address, out var probe) && now - probe.SentAt >= CheckInterval;
+        // The server that has this call can get it served, but does not even respond to a probe.
+        var isSilent = _probes.TryGetValue(call.Address, out var probe) && now - probe.SentAt >= CheckInterval;
+        return mayResend && (isSilent || (call.IsAtStandIn && IsRouteOverdue(call.Address)));
     }
 
     /// <summary>A status request to one server. The instance also serves as its own timeout message.</summary>
-    private sealed class Probe(string address, TimeSpan sentAt) : INoSerializationVerificationNeeded
+    private sealed class Probe(string address, TimeSpan sentAt, bool isForRoute) : INoSerializationVerificationNeeded
     {
         public string Address => address;
 
         public TimeSpan SentAt => sentAt;
+
+        /// <summary>Whether the server is asked to forward it to the leader.</summary>
+        public bool IsForRoute => isForRoute;
 
         public ResponseRef? ReplyTo { get; set; }
     }

@@ -15,6 +15,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     // (raft.admission, raft.node-mailbox).
     private const int MaxInFlight = 4096;
 
+    // 2 Mbit/s.
+    private const int ThinLinkBytesPerSecond = 256 * 1024;
+
     private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(1);
 
     private static readonly IComparer<ClientCall> ArrivalOrder =
@@ -127,6 +130,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case Tick.Refresh:
                 Refresh();
                 break;
+            case Tick.Detour:
+                CheckDetour();
+                break;
             case ReplyReceived received:
                 OnResponse((ClientCall)received.Request, received.Response);
                 break;
@@ -177,9 +183,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         foreach (var session in new[] { _mainSession, _bypassSession })
         {
-            if (session.Id > 0 && _servers.Leader is { } leader)
+            if (session.Id > 0 && (_servers.Detour.Member ?? _servers.Leader) is { } server)
             {
-                _resolve(leader).Tell(new CloseSession(session.Id) { Group = _servers.Identity }, ActorRefs.NoSender);
+                var close = new CloseSession(session.Id) { Group = _servers.Identity, MayBeForwarded = true };
+                _resolve(server).Tell(close, ActorRefs.NoSender);
             }
         }
     }
@@ -262,6 +269,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         var now = Now;
         var address = _servers.SelectServer(call, now);
+        call.IsAtStandIn = _servers.IsStandIn(call, address);
+        call.UploadTime = GetUploadTime(call.Session is null ? call.PayloadBytes : call.Owner.PendingBytes);
         call.OnSent(address ?? string.Empty, now);
         ExtendIfWaiting(call);
         if (address is null)
@@ -273,11 +282,15 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             return;
         }
 
-        Schedule(call, now + _settings.AttemptTimeout);
+        Schedule(call, now + _settings.AttemptTimeout + call.UploadTime);
         ScheduleCheck();
         WatchLeader();
         ResolveForCalls(address).Tell(call.CreateAttempt(now, _servers.Identity), call.ReplyTo);
     }
+
+    /// <summary>Returns how long a thin link needs for many bytes. Sending them again meanwhile would only flood it.</summary>
+    private static TimeSpan GetUploadTime(long bytes) =>
+        TimeSpan.FromSeconds(Math.Max(0, ((double)bytes / ThinLinkBytesPerSecond) - 1));
 
     /// <summary>Resolves a server, and keeps the reference for the next calls until that server has stopped.</summary>
     private IActorRef ResolveForCalls(string address)
@@ -402,7 +415,16 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         _servers.RecordFailure(call.Address, failure);
-        if (failure is NotLeader or Unavailable or ShuttingDown or LeadershipLost)
+        if (call is { IsAtStandIn: true, IsDefaultRead: true, Attempts: 1 } && _servers.IsLocal(call.Address)
+            && failure is (NotLeader or Unavailable or ShuttingDown) and { IsPermanent: false })
+        {
+            // That the local server is cut off or down says nothing about the leader, and must not delay the read.
+            call.OnFailure(failure, _settings, _random);
+            Send(call);
+            return;
+        }
+
+        if (failure is NotLeader or Unavailable or ShuttingDown or LeadershipLost or LeaderGone)
         {
             MarkViewSuspect();
         }
@@ -515,5 +537,6 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         Due,
         Check,
         Refresh,
+        Detour,
     }
 }

@@ -48,6 +48,9 @@ internal sealed partial class RaftNode
 
                 break;
 
+            case ForwardedRequest { Request: GetStatus or GetLeader } forwarded:
+                OnRequest(forwarded.Request);
+                break;
             case ForwardedRequest forwarded:
                 if (!leader.TryRefuseOvertaken(forwarded) && !TryHandleAsLeader(forwarded.Request))
                 {

@@ -10,6 +10,9 @@ internal sealed partial class RaftNode
     {
         switch (request)
         {
+            case GetStatus { MayBeForwarded: true } or GetLeader { MayBeForwarded: true } when _leader is null:
+                ForwardOrRefuse(request);
+                break;
             case GetStatus:
                 _links.ProbeIfDue();
                 _output.Reply(Status());
@@ -38,8 +41,11 @@ internal sealed partial class RaftNode
             case Read read when RequestRules.Of(read).ServedBy == ServedBy.AnyServer:
                 _followerReads.OnRead(read);
                 break;
+            case Read read when _followerReads.TryServeDefault(read):
+                break;
             case CancelRead cancel:
                 _machine.Shared.Queries.Cancel(cancel.Id);
+                _forwarder.Cancel(cancel.Id);
                 break;
             case ReadChanges { From: 0 }:
                 OnWatchFromNow();
@@ -54,9 +60,17 @@ internal sealed partial class RaftNode
             case Shutdown:
                 OnShutdown();
                 break;
-            case var _ when !_forwarder.TryForward(request):
-                Refuse(request);
+            default:
+                ForwardOrRefuse(request);
                 break;
+        }
+    }
+
+    private void ForwardOrRefuse(IRaftRequest request)
+    {
+        if (!_forwarder.TryForward(request))
+        {
+            Refuse(request);
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed partial class RaftNode
         // They would add about 5% to its cost.
         var joinsBatch = message switch
         {
-            Read => _leader is { Reads.IsBatching: true },
+            Read => _leader?.Reads is { IsBatching: true } reads && (_isFlushRequested || !reads.IsRoundDue),
             Apply => _leader is not null && _isFlushRequested,
             _ => false,
         };

@@ -110,7 +110,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _forwarder = new RequestForwarder(state, output);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         var queries = new QueryDispatcher(state, output, _machine.Shared.Queries);
-        _followerReads = new FollowerReadHandler(state, output, _machine, _services.Health, queries, firstSequence);
+        _followerReads = new FollowerReadHandler(state, output, _machine, _services.Health, queries, _forwarder, firstSequence);
         _campaignPolicy = new CampaignPolicy(state, output, _services.Health, _campaign, environment.Elections);
         _appendHandler = new AppendEntriesHandler(state, output, _snapshots);
         _heartbeatHandler = new HeartbeatHandler(state, output, _services.Health, () => _links.FindSilent().Unreachable.Length);

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -10,7 +12,11 @@ namespace Raft.Actors.Protocol;
 /// <param name="Offset">The byte offset of the chunk within the snapshot.</param>
 /// <param name="Bytes">The chunk; empty if the message only queries the follower's progress.</param>
 internal sealed record InstallSnapshot(
-    PeerHeader Header, long Sequence, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IPeerMessage;
+    PeerHeader Header, long Sequence, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IPeerMessage
+{
+    /// <summary>The compressed chunk, which is sent in its place; empty if there is none, and at the receiver.</summary>
+    public ReadOnlyMemory<byte> Compressed { get; init; }
+}
 
 /// <summary>A follower's status in a snapshot transfer.</summary>
 internal enum InstallStatus : byte
@@ -36,4 +42,8 @@ internal enum InstallStatus : byte
 /// While receiving, the number of bytes that the follower has, which is the offset of the next chunk.
 /// </param>
 internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset)
-    : IPeerResponse;
+    : IPeerResponse
+{
+    /// <summary>Whether the follower can read compressed chunks.</summary>
+    [Key(3)] public bool AcceptsCompression { get; init; }
+}

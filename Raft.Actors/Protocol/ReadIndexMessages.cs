@@ -3,14 +3,14 @@ namespace Raft.Actors.Protocol;
 /// <summary>
 /// Asks the leader for a read index: the index that the sender must apply before it can serve reads (dissertation 6.4).
 /// </summary>
-/// <param name="Header">The header, with the sender's term. The response does not depend on the term.</param>
+/// <param name="Header">The header, with the sender's term. In the leader's term, it confirms the leader.</param>
 /// <param name="Sequence">
 /// The sequence number, echoed in the response. Each incarnation of a node starts at a random value.
 /// </param>
 internal sealed record RequestReadIndex(PeerHeader Header, long Sequence) : IPeerMessage;
 
 /// <summary>
-/// The response to <see cref="RequestReadIndex"/>, sent once a quorum has confirmed leadership after the request arrived. A
+/// The response to <see cref="RequestReadIndex"/>, sent once a quorum has confirmed leadership since the request was sent. A
 /// server that is not the leader, or that steps down, does not respond, and the sender retries.
 /// </summary>
 /// <param name="Header">The header, with the leader's term.</param>

@@ -5,7 +5,7 @@ namespace Raft.Actors.Protocol;
 /// </summary>
 /// <param name="ServedBy">The server that handles the request.</param>
 /// <param name="Effect">Whether the request changes state, and whether it is idempotent.</param>
-/// <param name="Forwarding">How a follower forwards it to the leader when <c>raft.apply-on-follower = forward</c>.</param>
+/// <param name="Forwarding">How a follower forwards it to the leader, if its settings or the request say so.</param>
 /// <param name="Bytes">The payload size in bytes; 0 for a request that holds only a few numbers.</param>
 internal readonly record struct RequestRules(
     ServedBy ServedBy, RequestEffect Effect, ForwardingMode Forwarding = ForwardingMode.Never, int Bytes = 0)
@@ -41,8 +41,13 @@ internal readonly record struct RequestRules(
         VerifyLeader => new(ServedBy.Leader, RequestEffect.None),
         ChangePhase => new(ServedBy.Leader, RequestEffect.Idempotent),
         MembershipRequest => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
-        TransferLeadership => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Untracked),
+        TransferLeadership transfer => new(
+            ServedBy.Leader, RequestEffect.NonIdempotent,
+            transfer.MayBeForwarded ? ForwardingMode.Tracked : ForwardingMode.Untracked),
 
+        // These want the leader's own response, also from behind a cut link.
+        GetLeader { MayBeForwarded: true } or GetStatus { MayBeForwarded: true } =>
+            new(ServedBy.Leader, RequestEffect.None, ForwardingMode.Tracked),
         GetLeader or GetStatus or ReadChanges => new(ServedBy.AnyServer, RequestEffect.None),
         GetConfiguration or CheckRestore or PrepareRestore or WakeArchiver => new(ServedBy.AddressedServer, RequestEffect.None),
 

@@ -1,3 +1,5 @@
+using MessagePack;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -21,6 +23,9 @@ internal sealed record StateTransferRequest(
 {
     /// <summary>The maximum length of <see cref="Mark"/> in bytes.</summary>
     public const int MaxMarkBytes = 1024;
+
+    /// <inheritdoc cref="InstallSnapshotResponse.AcceptsCompression"/>
+    [Key(5)] public bool AcceptsCompression { get; init; }
 }
 
 /// <summary>A chunk of the leader's on-disk state. The stream's total length is unknown until it ends.</summary>
@@ -37,6 +42,9 @@ internal sealed record StateChunk(
 {
     /// <summary>Whether the chunk only shows that the stream is open, while the leader may be waiting for a block.</summary>
     public bool IsKeepAlive => Bytes.IsEmpty && !IsLast;
+
+    /// <inheritdoc cref="InstallSnapshot.Compressed"/>
+    public ReadOnlyMemory<byte> Compressed { get; init; }
 }
 
 /// <summary>

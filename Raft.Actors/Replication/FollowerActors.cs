@@ -60,6 +60,9 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// </summary>
     public Pace Pace { get; private set; }
 
+    /// <summary>The last <see cref="CommitIndexWanted"/> that the replicator was notified of.</summary>
+    public long WantedCommitIndex { get; set; }
+
     /// <summary>The write time that the replicator was last notified of.</summary>
     public TimeSpan NotifiedWriteTime { get; set; }
 

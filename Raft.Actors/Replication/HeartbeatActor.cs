@@ -12,12 +12,17 @@ internal sealed class HeartbeatActor(
     : UntypedActor, IWithTimers
 {
     // Only this many recent heartbeats are tracked. Responses to older ones add no information.
-    private const int HistorySize = 64;
+    private const int HistorySize = 128;
+
+    // Rounds follow the nearest majority, so a distant follower would get more of them than the history holds, and look silent.
+    // With this many unacknowledged, the latest round waits for a response or for the timer.
+    private const int MaxInFlight = HistorySize / 2;
 
     private readonly (long Sequence, long Round, TimeSpan SentAt)[] _sent = new (long, long, TimeSpan)[HistorySize];
     private readonly InvalidResponseLog _invalidResponses = new();
     private long _sequence;
     private long _round;
+    private bool _isRoundWaiting;
     private long _statusSequence;
     private Capabilities? _capabilities;
     private string? _notServing;
@@ -46,7 +51,8 @@ internal sealed class HeartbeatActor(
                 break;
             case BeginRound begin:
                 _round = Math.Max(_round, begin.Round);
-                Send();
+                _isRoundWaiting = true;
+                SendWaitingRound();
                 break;
             case HeartbeatTiming timing:
                 interval = timing.Interval;
@@ -59,6 +65,7 @@ internal sealed class HeartbeatActor(
                 break;
             case HeartbeatResponse response when link.IsResponseFromFollower(response.Header):
                 OnResponse(response);
+                SendWaitingRound();
                 break;
             default:
                 Unhandled(message);
@@ -66,8 +73,17 @@ internal sealed class HeartbeatActor(
         }
     }
 
+    private void SendWaitingRound()
+    {
+        if (_isRoundWaiting && _sequence - _statusSequence < MaxInFlight)
+        {
+            Send();
+        }
+    }
+
     private void Send()
     {
+        _isRoundWaiting = false;
         _sequence++;
         _sent[_sequence % HistorySize] = (_sequence, _round, Now);
         var heartbeat = new Heartbeat(link.Header, _sequence)

@@ -14,6 +14,7 @@ internal sealed class Progress
     private long _sequence;
     private long _firstValid;
     private long _lastSent;
+    private long _lastSequenceWithEntries;
 
     // The first probe at the current index that timed out. All messages sent since then probe the same index.
     private Message? _lostProbe;
@@ -41,6 +42,12 @@ internal sealed class Progress
     /// </summary>
     public bool CanSend => State != ProgressState.Snapshot && _inFlight.Count < (State == ProgressState.Probe ? 1 : _maxInFlight);
 
+    /// <summary>
+    /// Whether entries have timed out, but may still be on their way. A probe then carries none: it arrives after them, so its
+    /// response shows which ones were really lost.
+    /// </summary>
+    public bool HasOverdueEntries { get; private set; }
+
     /// <summary>The send time of the oldest in-flight message; null if there is none.</summary>
     public TimeSpan? OldestSentAt => _inFlight.TryPeek(out var oldest) ? oldest.SentAt : null;
 
@@ -51,6 +58,7 @@ internal sealed class Progress
     {
         _sequence++;
         _lastSent = Math.Max(_lastSent, lastIndex);
+        _lastSequenceWithEntries = lastIndex >= NextIndex ? _sequence : _lastSequenceWithEntries;
         _inFlight.Enqueue(new Message(_sequence, NextIndex - 1, MatchIndex, now));
         if (State == ProgressState.Replicate)
         {
@@ -99,7 +107,8 @@ internal sealed class Progress
         _lostProbe = null;
         MatchIndex = Math.Max(MatchIndex, matchIndex);
         NextIndex = Math.Max(NextIndex, MatchIndex + 1);
-        if (State == ProgressState.Probe && _inFlight.Count == 0)
+        HasOverdueEntries &= sequence < _lastSequenceWithEntries;
+        if (State == ProgressState.Probe && _inFlight.Count == 0 && !HasOverdueEntries)
         {
             State = ProgressState.Replicate;
         }
@@ -161,12 +170,19 @@ internal sealed class Progress
         }
     }
 
+    /// <summary>Probes whether the in-flight messages were lost, because their responses are overdue.</summary>
+    public void OnTimeout()
+    {
+        OnLoss();
+        HasOverdueEntries = true;
+    }
+
     /// <summary>
     /// Treats all in-flight messages as lost, and probes again from the match index. A lost probe is repeated at the same
     /// index instead: a new leader has no match index yet, and would otherwise send a snapshot to a follower that has the
     /// whole log.
     /// </summary>
-    public void OnTimeout()
+    public void OnLoss()
     {
         if (State != ProgressState.Probe)
         {
@@ -209,6 +225,7 @@ internal sealed class Progress
     private void BecomeProbe(long nextIndex)
     {
         State = ProgressState.Probe;
+        HasOverdueEntries = false;
         _lostProbe = null;
         NextIndex = nextIndex;
         _inFlight.Clear();

@@ -45,9 +45,6 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
         }
     }
 
-    /// <summary>Returns whether a majority of voters has acknowledged the latest round, so that the next may start.</summary>
-    public bool IsConfirmed(ImmutableArray<ServerId> voters) => ConfirmedRound(voters) >= Round;
-
     /// <summary>
     /// Removes and returns the requests whose round a majority of voters has acknowledged, in arrival order.
     /// </summary>
@@ -96,7 +93,8 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
         return all;
     }
 
-    private long ConfirmedRound(ImmutableArray<ServerId> voters)
+    /// <summary>Returns the latest round that a majority of voters has acknowledged.</summary>
+    public long ConfirmedRound(ImmutableArray<ServerId> voters)
     {
         if (_cached is not { } cached || cached.Voters != voters || cached.Round != Round)
         {

@@ -12,6 +12,9 @@ internal sealed record LogAdvanced(LogView Log, long CommitIndex, ImmutableArray
 /// <param name="Then">A message of the node that must reach the follower afterwards, or null.</param>
 internal sealed record FlushCommitIndex(TimeoutNow? Then = null);
 
+/// <summary>Notifies a replicator that reads on its follower wait for a commit index.</summary>
+internal sealed record CommitIndexWanted(long Index) : Akka.Event.IDeadLetterSuppression;
+
 /// <summary>Reports a follower's replication progress from its replicator to the node.</summary>
 /// <param name="Follower">The follower.</param>
 /// <param name="Term">The leader's term.</param>

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Common.Dispatch;
 using Raft.Actors.Common.Telemetry;
+using Raft.Actors.Protocol.Stored;
 using Raft.Actors.Storage.Log;
 using Raft.Actors.Storage.Snapshots;
 
@@ -22,11 +23,12 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly TimeSpan _commitTimeout;
     private readonly Random _random;
     private readonly Progress _progress;
+    private readonly LinkWindow _window;
+    private readonly CommitNotices _commitNotices;
     private readonly LogReader _reader;
     private LogView _log;
     private long _commitIndex;
     private ImmutableArray<SkippedEntry> _skips;
-    private long _commitIndexSent;
     private TimeSpan _lastSentAt;
     private TimeSpan _lastAdvancedAt;
     private TimeSpan _writeTime;
@@ -49,6 +51,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _reader = new LogReader(settings, Context.Parent, Context.ActorOf);
         (_log, _commitIndex, _skips) = log;
         _progress = new Progress(nextIndex, settings.Replication.MaxMessagesInFlight);
+        _window = new LinkWindow(settings.Replication.MinBytesInFlight);
+        _commitNotices = new CommitNotices(settings.CommitTimeout);
+        _commitNotices.OnCommitted(_commitIndex, Now);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -70,6 +75,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         {
             case LogAdvanced advanced:
                 (_log, _commitIndex, _skips) = advanced;
+                _commitNotices.OnCommitted(_commitIndex, Now);
+                SendPending();
+                break;
+            case CommitIndexWanted wanted:
+                _commitNotices.OnWanted(wanted.Index);
                 SendPending();
                 break;
             case AppendEntriesResponse response when _link.IsResponseFromFollower(response.Header):
@@ -120,11 +130,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 SendPending();
                 break;
             case Tick.CommitIndexIsDue:
-                if (_commitIndexSent < _commitIndex)
-                {
-                    SendWithoutEntries();
-                }
-
+                SendPending();
                 break;
             case Tick.Idle:
                 // Resend the commit index: a follower that has restarted keeps its log but loses its commit index.
@@ -162,6 +168,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             if (hasAdvanced)
             {
                 _lastAdvancedAt = Now;
+                _window.OnAcknowledged(_progress.MatchIndex, _lastAdvancedAt);
+            }
+
+            if (state == ProgressState.Probe && _progress.State == ProgressState.Replicate)
+            {
+                // The probe has arrived after all earlier entries, so those that the follower lacks were lost.
+                _window.Clear();
             }
 
             if (hasAdvanced || state != _progress.State)
@@ -273,11 +286,15 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             _journal ?? default,
             hasLostEntries));
 
-    /// <summary>
-    /// Sends entries until the in-flight window is full, and schedules a commit index update if one is still unsent.
-    /// </summary>
+    /// <summary>Sends entries until the link is full, and then the commit index if none has carried it.</summary>
     private void SendPending()
     {
+        if (_progress.State == ProgressState.Probe && !_progress.HasOverdueEntries && _progress.CanSend)
+        {
+            // All that was in flight has been acknowledged, rejected or lost.
+            _window.Clear();
+        }
+
         if (_isBackingOff)
         {
             return;
@@ -291,7 +308,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 return;
             }
 
-            if (_isPaused)
+            if (_isPaused || _progress.HasOverdueEntries || !_window.HasRoom)
             {
                 if (_probeIsDue)
                 {
@@ -313,7 +330,23 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             _reader.ReleaseUpTo(_progress.NextIndex - 1);
         }
 
-        if (_commitIndexSent < _commitIndex && !Timers.IsTimerActive(Tick.CommitIndexIsDue))
+        SendCommitIndexIfDue();
+    }
+
+    private void SendCommitIndexIfDue()
+    {
+        // Entries that wait for room will carry it, and a probe would repeat itself.
+        var hasWaitingEntries = _progress.NextIndex <= _log.LastIndex && !_isPaused;
+        if (!_commitNotices.IsUnsent || hasWaitingEntries || _progress.State != ProgressState.Replicate)
+        {
+            return;
+        }
+
+        if (_commitNotices.IsDue(Now))
+        {
+            SendWithoutEntries();
+        }
+        else if (!Timers.IsTimerActive(Tick.CommitIndexIsDue))
         {
             Timers.StartSingleTimer(Tick.CommitIndexIsDue, Tick.CommitIndexIsDue, _commitTimeout);
         }
@@ -342,15 +375,21 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         var previousTerm = _log.TermAt(previous)
             ?? throw new InvalidOperationException(
                 $"entry {previous} is not in the log, which starts at index {_log.FirstIndex}");
-        var sequence = _progress.RecordSent(previous + entries.Length, Now);
+        var now = Now;
+        var sequence = _progress.RecordSent(previous + entries.Length, now);
+        if (!entries.IsEmpty)
+        {
+            _window.OnSent(previous + entries.Length, EntryFormat.SizeHint(entries), now);
+        }
+
         if (_commitIndex >= _finishAt && previous + entries.Length >= _finishAt)
         {
             _finishSequence = Math.Min(_finishSequence, sequence);
         }
 
         _probeIsDue = false;
-        _commitIndexSent = _commitIndex;
-        _lastSentAt = Now;
+        _commitNotices.OnSent(hasEntries: !entries.IsEmpty, now);
+        _lastSentAt = now;
 
         // Cap the commit index, so that a follower cannot apply a skipped entry before it has received the skip.
         var commitIndex = SkippedEntries.GetApplyLimit(_skips, previous + entries.Length, _commitIndex);
@@ -380,6 +419,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
         // The follower responds after its write in flight, and the write of these entries.
         remaining += 2 * _writeTime;
+        remaining += 2 * _window.ExpectedTime;
         if (remaining > TimeSpan.Zero)
         {
             Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, remaining);
@@ -400,7 +440,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        _progress.OnTimeout();
+        _progress.OnLoss();
         _probeIsDue = true;
         ReportProgress();
         SendPending();

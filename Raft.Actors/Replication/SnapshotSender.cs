@@ -9,8 +9,8 @@ namespace Raft.Actors.Replication;
 
 /// <summary>
 /// Sends one stored snapshot to one follower, alongside its replicator and heartbeat actor, and then stops. It keeps one
-/// chunk in memory and loads the next when the send window has room. If the follower does not respond, it retries with
-/// backoff and resumes at the acknowledged offset.
+/// chunk in memory and loads the next when the send window has room. If the follower does not respond, it polls with
+/// backoff, and resumes at the offset that the follower reports.
 /// hashicorp/raft: <c>sendLatestSnapshot</c>.
 /// </summary>
 internal sealed class SnapshotSender : UntypedActor, IWithTimers
@@ -26,6 +26,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private readonly ReplicationSettings _settings;
     private readonly Random _random;
     private readonly TransferWindow _window;
+    private readonly ChunkThrottle _throttle;
     private readonly string _name;
 
     // The loaded chunk with its 1-based number, and the number of the chunk that is being loaded from the store.
@@ -52,6 +53,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         _name = settings.PersistenceId;
         _window = new TransferWindow(
             snapshot.Content.Bytes, settings.Replication.MaxBytesPerMessage, settings.Snapshots.MaxMessagesInFlight);
+        _throttle = new ChunkThrottle(settings);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -94,7 +96,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             case Tick.ResponseDeadline:
                 OnResponseTimeout();
                 break;
-            case Tick.Load:
+            case Tick.Load or Tick.RateAllows:
                 SendPending();
                 break;
             default:
@@ -137,6 +139,12 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                     ReportProgress();
                 }
 
+                _throttle.OnAcknowledged(_window.Acknowledged, response.AcceptsCompression, Now);
+                if (_window.Next == _window.Acknowledged)
+                {
+                    _throttle.Clear();
+                }
+
                 SendPending();
                 break;
         }
@@ -175,9 +183,14 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
 
     private void SendPending()
     {
-        while (_window.CanSend && TryGetBytes(out var bytes))
+        while (_window.CanSend && _throttle.MaySend(Now) && TryGetBytes(out var bytes))
         {
             Send(bytes[.._window.NextChunkLength(bytes.Length)]);
+        }
+
+        if (_throttle.GetDelay(Now) is { } delay && !Timers.IsTimerActive(Tick.RateAllows))
+        {
+            Timers.StartSingleTimer(Tick.RateAllows, Tick.RateAllows, delay);
         }
 
         if (_window.IsAllSent && !_window.IsWaiting && !Timers.IsTimerActive(Tick.ResponseDeadline))
@@ -190,7 +203,11 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         var offset = _window.Next;
         var sequence = _window.RecordSent(chunk.Length);
-        _link.Peer.Tell(new InstallSnapshot(_link.Header, sequence, _snapshot.Content, offset, chunk), Self);
+        var message = new InstallSnapshot(_link.Header, sequence, _snapshot.Content, offset, chunk)
+        {
+            Compressed = chunk.IsEmpty ? default : _throttle.Pack(offset, chunk, Now),
+        };
+        _link.Peer.Tell(message, Self);
         StartResponseTimer();
     }
 
@@ -255,11 +272,17 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     /// <summary>
     /// Restarts the single response timer. Chunks and responses alternate, so a timeout applies to all in-flight messages.
     /// </summary>
-    private void StartResponseTimer() => Timers.StartSingleTimer(
-        Tick.ResponseDeadline, Tick.ResponseDeadline, _consecutiveTimeouts == 0
-            ? _settings.ResponseTimeout
-            : Backoff.Exponential(
-                _settings.ResponseTimeout, _settings.ResponseTimeout + _settings.MaxBackoff, _consecutiveTimeouts, _random));
+    private void StartResponseTimer()
+    {
+        var timeout = _settings.ResponseTimeout;
+        timeout = _consecutiveTimeouts == 0
+            ? timeout + (2 * _throttle.ExpectedTime)
+            : Backoff.Exponential(timeout, timeout + _settings.MaxBackoff, _consecutiveTimeouts, _random);
+
+        // A follower that hears nothing for long abandons the transfer.
+        var limit = _settings.SnapshotIdleTimeout / 2;
+        Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, timeout < limit ? timeout : limit);
+    }
 
     private void OnResponseTimeout()
     {
@@ -267,13 +290,11 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         Resume();
     }
 
-    /// <summary>
-    /// Resumes sending at the acknowledged offset. If the follower has all bytes, polls whether it has finished installing.
-    /// </summary>
+    /// <summary>Polls how many bytes the follower has, or whether it has finished installing.</summary>
     private void Resume()
     {
-        _window.OnLoss();
-        if (_window.IsAllSent)
+        _window.OnTimeout();
+        if (_window.Next > 0 || _window.IsAllSent)
         {
             Send(default);
         }
@@ -317,5 +338,6 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         ResponseDeadline,
         Load,
+        RateAllows,
     }
 }

@@ -14,7 +14,7 @@ public static class RaftRemoting
     private static readonly string[] SharedKeys =
     [
         "akka.scheduler.implementation", "akka.coordinated-shutdown.phases.before-service-unbind.timeout",
-        $"{Tcp}.transport-class", $"{Tcp}.maximum-frame-size",
+        $"{Tcp}.transport-class", $"{Tcp}.maximum-frame-size", $"{Tcp}.send-buffer-size", $"{Tcp}.receive-buffer-size",
     ];
 
     /// <summary>

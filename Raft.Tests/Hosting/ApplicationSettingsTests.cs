@@ -33,7 +33,7 @@ public sealed class ApplicationSettingsTests : IDisposable
         string[] expected =
         [
             "akka.coordinated-shutdown.phases.before-service-unbind.timeout", Hook, $"{Tcp}.maximum-frame-size",
-            $"{Tcp}.transport-class", "akka.scheduler.implementation",
+            $"{Tcp}.receive-buffer-size", $"{Tcp}.send-buffer-size", $"{Tcp}.transport-class", "akka.scheduler.implementation",
         ];
 
         Assert.Equal(expected, await FindReportedChangesAsync(AddSharedServer));

@@ -77,7 +77,7 @@ internal sealed record RaftHealthCheck(
     }
 
     /// <summary>
-    /// Returns why a client is not ready, or null if a server of the expected kind of group knows the leader.
+    /// Returns why a client is not ready, or null if it reaches the leader of the expected kind of group.
     /// </summary>
     private static async Task<string?> FindClientProblemAsync(
         RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellationToken)
@@ -85,7 +85,9 @@ internal sealed record RaftHealthCheck(
         var client = runtime.GetClient(group);
         try
         {
-            var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);
+            // Any one server may be cut off from the leader, while this client is not.
+            var request = new GetLeader { MayBeForwarded = true };
+            var leader = await client.RequestAsync<LeaderInfo>(request, timeout, cancellationToken);
             if (leader.Contract is { } served && runtime.Settings.ContractOf(group) is { } sent && served.Excludes(sent))
             {
                 return $"group '{group}' runs the state machine '{served.Name}', which handles none of this client's commands "
@@ -96,7 +98,7 @@ internal sealed record RaftHealthCheck(
         }
         catch (RaftRequestException error)
         {
-            return RemoteQuarantines.Of(runtime.ActorSystem).Explain($"no server has responded to this client: {error.Message}");
+            return RemoteQuarantines.Of(runtime.ActorSystem).Explain($"no leader has responded to this client: {error.Message}");
         }
     }
 

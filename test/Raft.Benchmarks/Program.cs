@@ -3,6 +3,7 @@ using Raft.Benchmarks.ColdStart;
 using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Coordination;
 using Raft.Benchmarks.Deploys;
+using Raft.Benchmarks.Distance;
 using Raft.Benchmarks.Effects;
 using Raft.Benchmarks.Endurance;
 using Raft.Benchmarks.Entities;
@@ -30,6 +31,7 @@ try
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
         ["lifecycle", .. var options] => await LifecycleCommand.RunAsync(options),
         ["availability", .. var options] => await AvailabilityCommand.RunAsync(options),
+        ["distance", .. var options] => await DistanceCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
         ["idle", .. var options] => await IdleCommand.RunAsync(options),
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
@@ -62,6 +64,7 @@ try
         ["coordination-node", .. var settings] => await CoordinationNode.RunRaftAsync(settings),
         ["redis-node", var address] => await CoordinationNode.RunRedisAsync(address),
         ["dictionary-node", .. var settings] => await DictionaryCalls.RunNodeAsync(settings),
+        ["files-node"] => await DictionaryApplication.RunAsync(),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
@@ -97,6 +100,11 @@ static int Usage()
           availability  pauses and elections with slow or blocked servers, and with reset, narrow or long links; 35 minutes
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]
                      [--against DIRECTORY] [--turns N]
+          distance  reads, watches, large writes and a catch-up with a delay between the servers, versus etcd, which must be
+                    installed; needs Linux and ip; run it behind 'unshare -rn'; 6 minutes
+                    [--sides host,application,etcd, each with an optional @EXECUTABLE] [--phases requests,watch,writes,catch-up]
+                    [--round-trip MILLISECONDS] [--turns N] [--size 128MiB] [--values random|text]
+                    [--bandwidth MBIT/S during the catch-up]
           micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
           idle      CPU time, memory, start and failover times of idle groups [--seconds S] [--groups N,N] [--hocon TEXT]

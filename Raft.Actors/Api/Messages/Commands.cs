@@ -144,8 +144,8 @@ public sealed record Apply(object Command) : GroupBoundRequest
 public enum ReadConsistency : byte
 {
     /// <summary>
-    /// The read reflects every write acknowledged before it started. The leader serves it, using a read index (dissertation
-    /// 6.4).
+    /// The read reflects every write acknowledged before it started. It uses a read index (dissertation 6.4). The leader
+    /// serves it, or the server in the caller's process if that is a voter and keeps up.
     /// </summary>
     Linearizable = 0,
 

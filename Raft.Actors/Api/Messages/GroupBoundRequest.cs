@@ -16,6 +16,11 @@ public abstract record GroupBoundRequest : IRaftRequest
     /// <summary>The identity of the group that is meant; none if the sender does not know it.</summary>
     [Key(5)] internal GroupIdentity Group { get; init; }
 
+    /// <summary>
+    /// Whether a follower gets this request served, instead of naming the leader, whatever <c>raft.apply-on-follower</c> says.
+    /// </summary>
+    [Key(6)] internal bool MayBeForwarded { get; init; }
+
     /// <summary>Returns the response of a server that belongs to another group; null for any other server.</summary>
     /// <param name="own">The identity of the server's group; none if the server is empty.</param>
     internal Unavailable? RefusalBy(GroupIdentity own) => Group.IsNone || own.IsNone || Group == own

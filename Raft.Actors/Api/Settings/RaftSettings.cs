@@ -126,9 +126,10 @@ internal sealed record RaftSettings
     public TimeSpan MaxBlocked { get; init; }
 
     /// <summary>
-    /// The maximum delay before the leader sends a new commit index to a follower when there are no new entries to carry it.
+    /// How long a new commit index waits for entries to carry it, while the leader is under steady load. Otherwise it is sent
+    /// at once.
     /// </summary>
-    internal TimeSpan CommitTimeout { get; init; } = TimeSpan.FromMilliseconds(50);
+    internal TimeSpan CommitTimeout { get; init; } = TimeSpan.FromMilliseconds(3);
 
     /// <summary>
     /// Whether a server checks that it could win before it starts an election (<c>raft.pre-vote</c>; dissertation 9.6). The
@@ -382,6 +383,11 @@ internal sealed record RaftSettings
         Check(
             MaxBlocked >= MaxLag, "raft.health.max-blocked", MaxBlocked,
             $"must not be below raft.health.max-lag ({FormatDuration(MaxLag)})");
+        var minTransferRate = 2L * Replication.MaxBytesPerMessage;
+        Check(
+            Snapshots.MaxTransferRate == 0 || Snapshots.MaxTransferRate >= minTransferRate, "raft.snapshots.max-transfer-rate",
+            Snapshots.MaxTransferRate,
+            $"must be 0, or at least {minTransferRate} bytes per second, or a follower would take the transfer for stalled");
         Admission.Validate();
         Reads.Validate(HeartbeatTimeout);
         Sessions.Validate();

@@ -28,11 +28,14 @@ internal sealed record ReplicationSettings
     public int MaxBytesPerMessage { get; init; }
 
     /// <summary>The maximum number of unacknowledged AppendEntries requests per follower (the pipeline depth).</summary>
-    internal int MaxMessagesInFlight { get; init; } = 32;
+    internal int MaxMessagesInFlight { get; init; } = 128;
+
+    /// <summary>The lowest limit of the bytes in flight to a follower. The limit itself follows the link.</summary>
+    internal int MinBytesInFlight { get; init; } = 64 * 1024;
 
     /// <summary>
-    /// How long the leader waits for a follower's response before it treats the messages in flight as lost and probes the
-    /// follower again.
+    /// How long the leader waits for a follower's response, beyond the time that the link and the follower's disk need, before
+    /// it probes whether the messages in flight were lost.
     /// </summary>
     /// <remarks>
     /// The leader also resends the commit index to an idle follower at this interval, and a follower abandons a stalled

@@ -83,6 +83,13 @@ internal sealed record SnapshotSettings
     public long TrailingBytes { get; init; }
 
     /// <summary>
+    /// The maximum rate at which a leader sends a snapshot or its state to one follower, in bytes per second
+    /// (<c>max-transfer-rate</c>). The default, 0, sets no limit.
+    /// </summary>
+    [Setting(size: true, min: "0")]
+    public long MaxTransferRate { get; init; }
+
+    /// <summary>
     /// The size of a stored snapshot chunk, in bytes. Each is one row or file, and costs a sync. With its header, it fits into a
     /// pooled <c>ChunkBuffer</c>.
     /// </summary>
@@ -92,7 +99,7 @@ internal sealed record SnapshotSettings
     /// The maximum number of unacknowledged InstallSnapshot requests per follower. Each carries up to
     /// <see cref="ReplicationSettings.MaxBytesPerMessage"/> bytes.
     /// </summary>
-    internal int MaxMessagesInFlight { get; init; } = 32;
+    internal int MaxMessagesInFlight { get; init; } = 128;
 
     /// <summary>
     /// The number of journal events that log compaction deletes per request. If a sixteenth of the deletable events is more than

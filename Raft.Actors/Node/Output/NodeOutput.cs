@@ -61,6 +61,15 @@ internal abstract class NodeOutput(NodeState state)
     /// <summary>Sends a message to a peer with the node as its sender.</summary>
     public void Tell(Server receiver, IPeerMessage message) => Tell(Resolve(receiver), message);
 
+    /// <summary>Starts a single timer, unless it is running.</summary>
+    public void EnsureTimer(NodeTick tick, TimeSpan delay)
+    {
+        if (!Timers.IsTimerActive(tick))
+        {
+            Timers.StartSingleTimer(tick, tick, delay);
+        }
+    }
+
     /// <summary>Responds to the sender of the current message.</summary>
     public void Reply(object response) => Tell(Sender, response);
 

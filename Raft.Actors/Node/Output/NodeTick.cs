@@ -27,6 +27,9 @@ internal enum NodeTick
     /// <summary>Expires a follower's waiting reads, and retries the follower's read index request.</summary>
     Reads,
 
+    /// <summary>Reads have waited long enough for the next round, or for a follower's state machine.</summary>
+    ReadsDue,
+
     /// <summary>Checks whether forwarded requests are waiting for a leader that is gone.</summary>
     Forwarding,
 

@@ -97,23 +97,32 @@ internal static class SnapshotFormat
         writer.Index(message.Sequence);
         Write(ref writer, message.Content);
         writer.Index(message.Offset);
-        writer.Bytes(message.Bytes.Span);
+        writer.Bytes((message.Compressed.IsEmpty ? message.Bytes : message.Compressed).Span);
+        writer.Index(message.Compressed.IsEmpty ? 0 : message.Bytes.Length);
     }
 
-    public static InstallSnapshot ReadInstallSnapshot(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Index(), ReadDescriptor(ref reader), reader.Index(), reader.Bytes());
+    public static InstallSnapshot ReadInstallSnapshot(ref WireReader reader, PeerHeader header)
+    {
+        var message = new InstallSnapshot(header, reader.Index(), ReadDescriptor(ref reader), reader.Index(), reader.Bytes());
+        return message with { Bytes = Expand(message.Bytes, ref reader) };
+    }
 
     public static void Write(ref WireWriter writer, StateChunk message)
     {
         writer.Index(message.Stream);
         writer.Index(message.Offset);
-        writer.Bytes(message.Bytes.Span);
+        writer.Bytes((message.Compressed.IsEmpty ? message.Bytes : message.Compressed).Span);
         writer.Index(message.Checksum);
         writer.Bool(message.IsLast);
+        writer.Index(message.Compressed.IsEmpty ? 0 : message.Bytes.Length);
     }
 
-    public static StateChunk ReadStateChunk(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Index(), reader.Index(), reader.Bytes(), ReadChecksum(ref reader), reader.Bool());
+    public static StateChunk ReadStateChunk(ref WireReader reader, PeerHeader header)
+    {
+        var chunk = new StateChunk(
+            header, reader.Index(), reader.Index(), reader.Bytes(), ReadChecksum(ref reader), reader.Bool());
+        return chunk with { Bytes = Expand(chunk.Bytes, ref reader) };
+    }
 
     public static void Write(ref WireWriter writer, SnapshotDescriptor content)
     {
@@ -142,4 +151,8 @@ internal static class SnapshotFormat
         var value = reader.Index();
         return value <= uint.MaxValue ? (uint)value : throw new MalformedMessageException("a checksum is out of range");
     }
+
+    /// <summary>Reads the length that a chunk had before its compression, which is 0 if it is not compressed.</summary>
+    private static ReadOnlyMemory<byte> Expand(ReadOnlyMemory<byte> chunk, ref WireReader reader) =>
+        reader.Remaining > 0 && reader.Int() is > 0 and var length ? ChunkCompression.Decompress(chunk.Span, length) : chunk;
 }

@@ -40,6 +40,7 @@ internal static class RequestFormat
             writer.Bool(message.IsFromEffect);
             writer.Duration(message.Timeout);
             writer.Group(message.Group);
+            writer.Bool(message.MayBeForwarded);
         }
     }
 
@@ -68,6 +69,7 @@ internal static class RequestFormat
             IsFromEffect = reader.Bool(),
             Timeout = reader.Duration(),
             Group = reader.Group(),
+            MayBeForwarded = reader.Remaining > 0 && reader.Bool(),
         };
     }
 
@@ -88,6 +90,7 @@ internal static class RequestFormat
             writer.Index(message.Id);
             writer.OptionalText(message.TraceParent);
             writer.Group(message.Group);
+            writer.Bool(message.MayBeForwarded);
         }
     }
 
@@ -111,6 +114,7 @@ internal static class RequestFormat
             Id = reader.Index(),
             TraceParent = reader.TraceParent(),
             Group = reader.Group(),
+            MayBeForwarded = reader.Remaining > 0 && reader.Bool(),
         };
     }
 

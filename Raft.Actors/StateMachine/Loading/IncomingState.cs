@@ -15,7 +15,7 @@ namespace Raft.Actors.StateMachine.Loading;
 internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRestore> begin) : IDisposable
 {
     /// <summary>The maximum number of out-of-order chunks that are buffered.</summary>
-    public const int MaxChunksAhead = 64;
+    public const int MaxChunksAhead = 128;
 
     private readonly Dictionary<long, StateChunk> _ahead = [];
     private readonly FrameReader _frames = new();

@@ -63,7 +63,10 @@ internal sealed class StateFetcher(
         }
 
         var wanted = new StateTransferRequest(
-            request.Header, replica.Random.NextInt64(), 0, IsRepeated: false, state.Lineage, mark);
+            request.Header, replica.Random.NextInt64(), 0, IsRepeated: false, state.Lineage, mark)
+        {
+            AcceptsCompression = true,
+        };
         var incoming = new IncomingState(bookmark => BeginRestore(durable.ReadBookmark(bookmark).Bookmark, content))
         {
             BeginUpload = bookmark => BeginUpload(durable.ReadBookmark(bookmark).Bookmark, content),

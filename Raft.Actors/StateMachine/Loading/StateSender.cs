@@ -9,11 +9,9 @@ namespace Raft.Actors.StateMachine.Loading;
 /// <param name="firstRequest">The follower's first request.</param>
 /// <param name="state">The snapshot to send.</param>
 /// <param name="settings">This server's settings.</param>
-internal sealed class StateSender(SendState firstRequest, OutgoingState state, RaftSettings settings) : UntypedActor
+internal sealed class StateSender(SendState firstRequest, OutgoingState state, RaftSettings settings) : UntypedActor, IWithTimers
 {
-    private TimeSpan? _sentAt;
-
-    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+    public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
@@ -25,11 +23,12 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
     {
         switch (message)
         {
-            case StateTransferRequest { IsRepeated: true } when Now - _sentAt < settings.Replication.ResponseTimeout / 2:
-                // It was sent before those chunks. Many pile up behind a slow block, and each would resend the whole window.
-                break;
             case StateTransferRequest request:
-                Send(request);
+                state.OnRequest(request);
+                Send();
+                break;
+            case RateAllows:
+                Send();
                 break;
             case Terminated or ReceiveTimeout:
                 Context.Stop(Self);
@@ -42,14 +41,18 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
 
     protected override void PostStop() => state.Dispose();
 
-    private void Send(StateTransferRequest request)
+    private void Send()
     {
         try
         {
-            foreach (var chunk in state.ChunksFor(request))
+            foreach (var chunk in state.TakeSendable())
             {
                 firstRequest.Link.Peer.Tell(chunk, firstRequest.Transfer);
-                _sentAt = Now;
+            }
+
+            if (state.Delay is { } delay && !Timers.IsTimerActive(nameof(RateAllows)))
+            {
+                Timers.StartSingleTimer(nameof(RateAllows), new RateAllows(), delay);
             }
         }
         catch (Exception exception)
@@ -67,4 +70,6 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
             Context.Stop(Self);
         }
     }
+
+    private sealed record RateAllows : INotInfluenceReceiveTimeout;
 }

@@ -42,9 +42,7 @@ internal sealed class StateSenders(ReplicaContext replica, AppliedState state)
         var serverSettings = replica.Settings;
         var clock = replica.Clock;
         var outgoing = new OutgoingState(
-            link.Header, wanted.Stream, state.WriteBookmark(), view,
-            serverSettings.Replication.MaxBytesPerMessage, serverSettings.Snapshots.MaxMessagesInFlight,
-            () => clock.HighResMonotonicClock)
+            link.Header, wanted.Stream, state.WriteBookmark(), view, serverSettings, () => clock.HighResMonotonicClock)
         {
             Upload = state.Replacement.ViewUpload(),
         };

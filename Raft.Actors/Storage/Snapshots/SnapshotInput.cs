@@ -165,7 +165,8 @@ internal sealed class ReceivedSnapshotInput(
     long number, SnapshotDescriptor content, Action<InstallSnapshot, IActorRef, long> acknowledge, int chunkBytes)
     : SnapshotInput(number, chunkBytes)
 {
-    private const int MaxWaiting = 64;
+    // More than a leader has in flight.
+    private const int MaxWaiting = 256;
 
     private readonly Queue<(InstallSnapshot Message, IActorRef Sender)> _waiting = new();
     private ReadOnlyMemory<byte> _remaining;

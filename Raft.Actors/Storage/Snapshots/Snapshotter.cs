@@ -221,7 +221,8 @@ internal sealed class Snapshotter : UntypedActor
         {
             Identity = PeerIdentity.None,
         };
-        sender.Tell(new InstallSnapshotResponse(header, chunk.Sequence, InstallStatus.Receiving, offset), Context.Parent);
+        var response = new InstallSnapshotResponse(header, chunk.Sequence, InstallStatus.Receiving, offset);
+        sender.Tell(response with { AcceptsCompression = true }, Context.Parent);
     }
 
     private void Fail(string reason)

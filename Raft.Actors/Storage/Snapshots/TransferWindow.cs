@@ -110,8 +110,15 @@ internal sealed class TransferWindow(long total, int maxChunkBytes, int maxInFli
         return hasAdvanced;
     }
 
-    /// <summary>Treats all messages in flight as lost, and resumes from the acknowledged offset.</summary>
-    public void OnLoss() => Restart();
+    /// <summary>
+    /// Stops waiting for the responses, but sends no chunk again, because it may still be on its way. The caller polls instead.
+    /// That message arrives after the chunks, so its response shows whether one was lost.
+    /// </summary>
+    public void OnTimeout()
+    {
+        _inFlight.Clear();
+        _isProbing = true;
+    }
 
     private void Restart()
     {

@@ -47,9 +47,10 @@ public sealed class OtherHistoryTests
         var leader = Statuses.Of("n1", RaftRole.Leader, RecoveryTerm, Two[0]) with { LastLogIndex = 101 };
         var excluded = Statuses.Of("n2", RaftRole.Follower, RecoveryTerm, Two) with { NotServing = "it is excluded" };
 
-        var health = await GroupHealth.SurveyAsync(
-            "test", Two[1].Address, [Two[1].Address],
-            address => Task.FromResult<RaftStatus?>(address == Two[0].Address ? leader : excluded), Task.Delay);
+        var health = await new GroupSurvey(
+                "test", Two[1].Address,
+                (address, _) => Task.FromResult<RaftStatus?>(address == Two[0].Address ? leader : excluded), Task.Delay)
+            .RunAsync([Two[1].Address]);
 
         Assert.Equal("n2 is no longer a member, and is not serving: it is excluded", health.Problem);
     }

@@ -6,7 +6,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Actors.Replication;
 
 /// <summary>
-/// Tests that a follower serves a read only once it has committed a read index that the leader issued after the read arrived
+/// Tests that a follower serves a read only once it has applied a read index that the leader issued after the read arrived
 /// (dissertation 6.4).
 /// </summary>
 public sealed class FollowerReadsTests
@@ -18,17 +18,17 @@ public sealed class FollowerReadsTests
     private readonly FollowerReads<string> _reads = new(First);
 
     [Fact]
-    public void Read_waits_until_its_read_index_is_received_and_committed_locally()
+    public void Read_waits_until_its_read_index_is_received_and_applied_locally()
     {
         _reads.Add("a");
         Assert.True(_reads.IsDue(Milliseconds(1), Timeout));
         Assert.Equal(First + 1, _reads.RecordRequest(Milliseconds(1)));
-        Assert.Empty(_reads.TakeCommitted(100));
-        _reads.OnResponse(First + 1, 7);
-        Assert.Empty(_reads.TakeCommitted(6));
+        Assert.Empty(_reads.TakeApplied(100));
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
+        Assert.Empty(_reads.TakeApplied(6));
         Assert.Equal(1, _reads.Count);
         Assert.Null(_reads.FreshAsOf);
-        Assert.Equal(["a"], _reads.TakeCommitted(7));
+        Assert.Equal(["a"], _reads.TakeApplied(7));
         Assert.Equal(0, _reads.Count);
     }
 
@@ -37,8 +37,8 @@ public sealed class FollowerReadsTests
     {
         _reads.ScheduleRequest();
         _reads.RecordRequest(Milliseconds(10));
-        _reads.OnResponse(First + 1, 7);
-        Assert.Empty(_reads.TakeCommitted(7));
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
+        Assert.Empty(_reads.TakeApplied(7));
         Assert.Equal(Milliseconds(10), _reads.FreshAsOf);
     }
 
@@ -49,12 +49,12 @@ public sealed class FollowerReadsTests
         _reads.RecordRequest(Milliseconds(1));
         _reads.Add("b");
         Assert.False(_reads.IsDue(Milliseconds(2), Timeout));
-        _reads.OnResponse(First + 1, 7);
-        Assert.Equal(["a"], _reads.TakeCommitted(7));
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
+        Assert.Equal(["a"], _reads.TakeApplied(7));
         Assert.True(_reads.IsDue(Milliseconds(3), Timeout));
         _reads.RecordRequest(Milliseconds(3));
-        _reads.OnResponse(First + 2, 7);
-        Assert.Equal(["b"], _reads.TakeCommitted(7));
+        _reads.OnResponse(First + 2, 7, Milliseconds(2));
+        Assert.Equal(["b"], _reads.TakeApplied(7));
     }
 
     [Fact]
@@ -64,8 +64,8 @@ public sealed class FollowerReadsTests
         _reads.Add("b");
         _reads.Add("c");
         _reads.RecordRequest(Milliseconds(1));
-        _reads.OnResponse(First + 1, 7);
-        Assert.Equal(["a", "b", "c"], _reads.TakeCommitted(9));
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
+        Assert.Equal(["a", "b", "c"], _reads.TakeApplied(9));
         Assert.False(_reads.IsDue(Milliseconds(2), Timeout));
     }
 
@@ -82,23 +82,23 @@ public sealed class FollowerReadsTests
         Assert.False(_reads.IsDue(Milliseconds(3), Timeout));
 
         // The late response to the first request is still valid, because the read arrived before that request was sent.
-        _reads.OnResponse(First + 1, 7);
-        Assert.Equal(["a"], _reads.TakeCommitted(7));
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
+        Assert.Equal(["a"], _reads.TakeApplied(7));
     }
 
     [Fact]
     public void Unsolicited_read_index_responses_are_ignored()
     {
         _reads.Add("a");
-        _reads.OnResponse(First + 1, 7);
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
         _reads.RecordRequest(Milliseconds(1));
-        _reads.OnResponse(First, 7);
-        _reads.OnResponse(First + 2, 7);
-        _reads.OnResponse(1, 7);
-        Assert.Empty(_reads.TakeCommitted(7));
-        _reads.OnResponse(First + 1, 7);
-        _reads.OnResponse(First + 1, 3);
-        Assert.Equal(["a"], _reads.TakeCommitted(7));
+        _reads.OnResponse(First, 7, Milliseconds(2));
+        _reads.OnResponse(First + 2, 7, Milliseconds(2));
+        _reads.OnResponse(1, 7, Milliseconds(2));
+        Assert.Empty(_reads.TakeApplied(7));
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
+        _reads.OnResponse(First + 1, 3, Milliseconds(2));
+        Assert.Equal(["a"], _reads.TakeApplied(7));
     }
 
     [Fact]
@@ -107,11 +107,11 @@ public sealed class FollowerReadsTests
         _reads.Add("a");
         _reads.Add("b");
         _reads.RecordRequest(Milliseconds(1));
-        _reads.OnResponse(First + 1, 7);
+        _reads.OnResponse(First + 1, 7, Milliseconds(2));
         _reads.Add("c");
         _reads.Add("d");
         Assert.Equal(["a", "c"], _reads.TakeWhere(static read => read is "a" or "c"));
-        Assert.Equal(["b"], _reads.TakeCommitted(7));
+        Assert.Equal(["b"], _reads.TakeApplied(7));
         Assert.Equal(1, _reads.Count);
     }
 
@@ -121,12 +121,12 @@ public sealed class FollowerReadsTests
         for (var number = 1; number <= 1000; number++)
         {
             _reads.ScheduleRequest();
-            _reads.OnResponse(_reads.RecordRequest(Milliseconds(number)), number);
+            _reads.OnResponse(_reads.RecordRequest(Milliseconds(number)), number, Milliseconds(number));
         }
 
-        Assert.Empty(_reads.TakeCommitted(999));
+        Assert.Empty(_reads.TakeApplied(999));
         Assert.True(_reads.FreshAsOf < Milliseconds(100));
-        Assert.Empty(_reads.TakeCommitted(1000));
+        Assert.Empty(_reads.TakeApplied(1000));
         Assert.Equal(Milliseconds(1000), _reads.FreshAsOf);
     }
 
@@ -159,14 +159,14 @@ public sealed class FollowerReadsTests
                             break;
                         case 3 when sent.Count > 0:
                             var (sequence, index) = sent[number % sent.Count];
-                            reads.OnResponse(sequence, index);
+                            reads.OnResponse(sequence, index, Milliseconds(now));
                             break;
                         default:
                             ownCommit = Math.Min(leaderCommit, ownCommit + number);
                             break;
                     }
 
-                    foreach (var committedBefore in reads.TakeCommitted(ownCommit))
+                    foreach (var committedBefore in reads.TakeApplied(ownCommit))
                     {
                         Assert.True(ownCommit >= committedBefore);
                     }

@@ -32,10 +32,10 @@ public sealed class ReadIndexQueueTests
         _queue.StartRound();
         _queue.Add("b");
         Assert.True(_queue.NeedsRound);
-        Assert.False(_queue.IsConfirmed(Voters(3)));
+        Assert.Equal(0, _queue.ConfirmedRound(Voters(3)));
         _queue.Acknowledge(Server2, 1);
         Assert.Equal(["a"], _queue.TakeConfirmed(Voters(3)));
-        Assert.True(_queue.IsConfirmed(Voters(3)));
+        Assert.Equal(1, _queue.ConfirmedRound(Voters(3)));
         Assert.Equal(2, _queue.StartRound());
         _queue.Acknowledge(Server3, 1);
         Assert.Empty(_queue.TakeConfirmed(Voters(3)));

@@ -26,9 +26,10 @@ public sealed class VerdictTests
             [members[2].Address] = Statuses.Of("n3", RaftRole.PreCandidate, 2, members) with { Identity = new(1) },
         };
 
-        var health = await GroupHealth.SurveyAsync(
-            "a", members[0].Address, [.. members.Select(static member => member.Address)],
-            address => Task.FromResult(statuses.GetValueOrDefault(address)), static _ => Task.CompletedTask);
+        var health = await new GroupSurvey(
+                "a", members[0].Address,
+                (address, _) => Task.FromResult(statuses.GetValueOrDefault(address)), static _ => Task.CompletedTask)
+            .RunAsync([.. members.Select(static member => member.Address)]);
 
         Assert.Equal(-1, health.Tolerance);
         Assert.Contains($"another cluster responds at {members[1].Address}", health.Problem, StringComparison.Ordinal);

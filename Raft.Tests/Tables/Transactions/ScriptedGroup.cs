@@ -137,11 +137,14 @@ internal sealed class ScriptedGroup
     {
         var leader = Leader;
         var responses = new object[requests.Length];
+        var faults = Group.Network.Faults;
+        Group.Network.Faults = faults with { MaxDelay = faults.MinDelay };
         foreach (var (position, request) in requests.Index())
         {
             Group.Ask(leader, request, response => responses[position] = response);
         }
 
+        Group.Network.Faults = faults;
         RunUntil(() => Array.TrueForAll(responses, static response => response is not null));
         return responses;
     }

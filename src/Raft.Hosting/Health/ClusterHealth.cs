@@ -97,8 +97,8 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var process = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Process : null;
         ImmutableArray<string> contacts = [self, .. process?.ContactsOf(group) ?? []];
         var incompatible = new ConcurrentDictionary<string, string>();
-        var health = await GroupHealth.SurveyAsync(
-            group, self, contacts, AskAsync, delay => Task.Delay(delay, cancellationToken));
+        var health = await new GroupSurvey(group, self, AskAsync, delay => Task.Delay(delay, cancellationToken))
+            .RunAsync(contacts);
         var report = process?.ReportOf(group);
         health = health.WithIncompatible(incompatible) with
         {
@@ -108,12 +108,12 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         };
         return new([health]);
 
-        async Task<RaftStatus?> AskAsync(string address)
+        async Task<RaftStatus?> AskAsync(string address, GetStatus request)
         {
             try
             {
                 var server = RaftClient.ResolveServer(system, address, group);
-                var response = await server.AskRemoteAsync(new GetStatus(), timeout, cancellationToken);
+                var response = await server.AskRemoteAsync(request, timeout, cancellationToken);
                 if (FindIncompatibility(response) is { } reason)
                 {
                     incompatible[address] = reason;

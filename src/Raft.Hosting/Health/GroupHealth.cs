@@ -43,6 +43,9 @@ internal sealed record MemberHealth(Server Server, MemberState State, RaftStatus
     /// <summary>Why the member is <see cref="MemberState.Incompatible"/>, as the rest of a sentence about it.</summary>
     public string? Incompatibility { get; init; }
 
+    /// <summary>For an unreachable member, a server that still hears from it, preferably the leader; otherwise null.</summary>
+    public ServerId? HeardBy { get; init; }
+
     public bool CountsTowardQuorum => Server.Suffrage == Suffrage.Voter && State is MemberState.Leader or MemberState.Follower;
 }
 
@@ -52,12 +55,13 @@ internal sealed record MemberHealth(Server Server, MemberState State, RaftStatus
 /// <param name="Members">The servers of the leader's configuration, or else of the most up-to-date one.</param>
 internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArray<MemberHealth> Members)
 {
-    // A probe is decided within a heartbeat timeout, and this allows for ten seconds.
-    private const int MaxLinkRounds = 200;
-
-    private static readonly TimeSpan LinkRoundInterval = TimeSpan.FromMilliseconds(50);
+    // Shorter than the survey's wait for a silent server, so that one which was down all along does not count as heard.
+    private static readonly TimeSpan RecentContact = TimeSpan.FromSeconds(1);
 
     public int Voters => Members.Count(static member => member.Server.Suffrage == Suffrage.Voter);
+
+    /// <summary>The server that asked; null if it has not responded itself.</summary>
+    public ServerId? Observer { get; init; }
 
     /// <summary>Whether no server has responded, not even the one that asked.</summary>
     public bool IsSilent { get; init; }
@@ -86,7 +90,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             is { Outcome: CheckOutcome.NoMajority } dispute ? dispute : null;
 
     /// <summary>Whether a leader and enough voters store entries, if only deletions.</summary>
-    public bool HasQuorum => CountVoters(static state => state < MemberState.Lagging) >= Quorum.SizeOf(Voters) && Voters > 0;
+    public bool HasQuorum => HasQuorumWith(HiddenVoters);
 
     /// <summary>Without a leader, the members from which a recovery loses the least.</summary>
     public ImmutableArray<ServerId> NewestSurvivors =>
@@ -104,16 +108,24 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         get
         {
             var spare = Members.Count(static member => member.CountsTowardQuorum) - Quorum.SizeOf(Math.Max(1, Voters));
-            if (Leader is { NotServing: not null } or { Configuration.IsWaiting: true } || spare < 0)
+            if (Leader is { NotServing: not null } or { Configuration.IsWaiting: true } || spare + HiddenVoters < 0)
             {
                 return -1;
             }
 
             // The leader may be the first to fail.
             var votes = CountVotesOfBestSuccessor([.. HealthyFollowers], static status => status.UnreachablePeers);
-            return Math.Clamp(votes + 1 - Quorum.SizeOf(Voters), 0, spare);
+            return Math.Clamp(votes + 1 - Quorum.SizeOf(Voters), 0, Math.Max(0, spare));
         }
     }
+
+    /// <summary>Whether a follower has yet to learn if it reaches another, or a member that is silent here.</summary>
+    public bool HasUnconfirmedLinks => HealthyFollowers.Any(from => Members.Any(to =>
+        to.State is MemberState.Follower or MemberState.Unreachable && from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
+
+    /// <summary>The voters that only a cut link hides. They serve, but too little is known to count them as spare.</summary>
+    private int HiddenVoters =>
+        Members.Count(member => member is { Server.Suffrage: Suffrage.Voter, HeardBy: { } by } && by == Leader?.ServerId);
 
     private string? DisputeWarning => Dispute is { } dispute
         ? $"Do not empty or replace a server, because it may have the only right state: {dispute.Summary}"
@@ -168,9 +180,6 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         : null;
 
     private string? RestorePause => Leader is { IsPausedForRestore: true } ? PhaseRules.IsPaused : null;
-
-    private bool HasUnconfirmedLinks => HealthyFollowers.Any(
-        from => HealthyFollowers.Any(to => from.Status!.UnconfirmedPeers.Contains(to.Server.Id)));
 
     /// <summary>The problem and its remedy; null if every member is healthy.</summary>
     public string? Problem
@@ -256,50 +265,14 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         ],
     };
 
-    /// <summary>Asks the members for their statuses, starting with one server. It needs no quorum.</summary>
-    /// <param name="name">The group's name.</param>
-    /// <param name="self">The address of the server that asks.</param>
-    /// <param name="contacts">Addresses for a server that has no configuration. They may list servers that are long gone.</param>
-    /// <param name="askAsync">Returns the status of the server at an address, or null if it does not respond in time.</param>
-    /// <param name="delayAsync">Waits for the given time.</param>
-    public static async Task<GroupHealth> SurveyAsync(
-        string name, string self, ImmutableArray<string> contacts, Func<string, Task<RaftStatus?>> askAsync,
-        Func<TimeSpan, Task> delayAsync)
+    /// <summary>Notes which of the silent members the others still hear from. The statuses must be newer than the wait.</summary>
+    public GroupHealth WithWitnesses() => this with
     {
-        var linkRounds = 0;
-        var statuses = new Dictionary<string, RaftStatus?>();
-        var next = contacts.Contains(self) ? [self] : contacts.ToList();
-        while (true)
-        {
-            var responses = await Task.WhenAll(next.Select(askAsync));
-            next.Zip(responses).ToList().ForEach(pair => statuses[pair.First] = pair.Second);
-            var own = statuses.GetValueOrDefault(self);
-            var identity = ChooseIdentity(self, own, statuses.Values);
-            var foreign = statuses.Where(pair => pair.Value is { Identity.IsNone: false } status && status.Identity != identity)
-                .Select(static pair => pair.Key).ToList();
-            var ofOwnGroup = statuses.Keys.Except(foreign).Select(address => statuses[address]).OfType<RaftStatus>();
-            var health = Of(name, [.. ofOwnGroup]) with { ForeignAddress = foreign.FirstOrDefault() };
-            var known = health.Members.IsEmpty ? contacts : health.Members.Select(static member => member.Server.Address);
-            next = [.. known.Except(statuses.Keys)];
-            if (next.Count == 0 && health.HasUnconfirmedLinks && linkRounds++ < MaxLinkRounds)
-            {
-                // A follower's probe of its links is still undecided, as after an election or a pause.
-                await delayAsync(LinkRoundInterval);
-                var responsive = health.Members.Where(static member => member.Status is not null);
-                next = [.. responsive.Select(static member => member.Server.Address)];
-            }
-
-            if (next.Count == 0)
-            {
-                var isOutsider = own is { NotServing: not null } && own.Configuration.Contains(own.ServerId)
-                    && health.Members.All(member => member.Server.Id != own.ServerId);
-                return isOutsider ? health with { Outsider = own } : health;
-            }
-        }
-    }
+        Members = [.. Members.Select(member => member.Status is null ? member with { HeardBy = FindWitness(member) } : member)],
+    };
 
     /// <summary>Returns whether stopping a server could cost the quorum, although waiting could avoid that.</summary>
-    public bool Needs(ServerId server) => HasQuorum
+    public bool Needs(ServerId server) => HasQuorumWith(hiddenVoters: 0)
         ? Needs(server, failedFrom: MemberState.Full) || Needs(server, failedFrom: MemberState.Lagging)
             || (server == Leader!.ServerId && LacksLinksForElection)
         : MayNeedAfterStall(server);
@@ -327,6 +300,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         return mayReturn && !hasStopped && own.State != MemberState.Empty;
     }
 
+    private bool HasQuorumWith(int hiddenVoters) =>
+        CountVoters(static state => state < MemberState.Lagging) + hiddenVoters >= Quorum.SizeOf(Voters) && Voters > 0;
+
     private int CountVoters(Func<MemberState, bool> isCounted) =>
         Members.Count(member => member.Server.Suffrage == Suffrage.Voter && isCounted(member.State));
 
@@ -349,16 +325,40 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         bool Reaches(MemberHealth from, MemberHealth to) => !doubtsOf(from.Status!).Contains(to.Server.Id);
     }
 
-    /// <summary>Returns the asking server's group. If that server is silent or empty, it is the one that lists it.</summary>
-    private static GroupIdentity ChooseIdentity(string self, RaftStatus? own, IEnumerable<RaftStatus?> statuses) => statuses
-        .OfType<RaftStatus>()
-        .Where(static status => !status.Identity.IsNone)
-        .GroupBy(static status => status.Identity)
-        .OrderByDescending(group => group.Key == own?.Identity)
-        .ThenByDescending(group => group.Any(status => status.Configuration.Servers.Any(server => server.Address == self)))
-        .ThenByDescending(static group => group.Count())
-        .Select(static group => group.Key)
-        .FirstOrDefault();
+    private ServerId? FindWitness(MemberHealth silent)
+    {
+        var (id, isVoter) = (silent.Server.Id, silent.Server.Suffrage == Suffrage.Voter);
+        if (ViewOfLeader(id) is { Problem: null, LastContact: { } contact } && contact < RecentContact)
+        {
+            return Leader!.ServerId;
+        }
+
+        return HealthyFollowers.FirstOrDefault(follower => isVoter && follower.Status!.Configuration.IsVoter(id)
+            && !follower.Status.UnreachablePeers.Concat(follower.Status.UnconfirmedPeers).Contains(id))?.Server.Id;
+    }
+
+    private FollowerStatus? ViewOfLeader(ServerId member) =>
+        Leader?.Followers.FirstOrDefault(follower => follower.ServerId == member);
+
+    /// <summary>Names the cut link that explains a member's state; null if there is none.</summary>
+    private string? DescribeCutLink(MemberHealth member)
+    {
+        if (member is { State: MemberState.Unreachable, HeardBy: { } witness })
+        {
+            var observer = Observer is { } id ? Label(id) : "This server";
+            return $"{observer} cannot reach {member.Label}, but {Label(witness)} can. Check the link between {observer} and "
+                + member.Label;
+        }
+
+        // A server that has just started has had no time to hear from the leader.
+        var isOutOfContact = member is { State: MemberState.Lagging, Status: { Role: not RaftRole.Recovering } own }
+            && ViewOfLeader(member.Server.Id) is { } view
+            && (view.LastContact is { } contact ? contact > RecentContact : own.LastLeaderContact > RecentContact);
+        return isOutOfContact
+            ? $"{member.Label} and the leader {Label(Leader!.ServerId)} both run, but have no contact. Check the link between "
+                + $"{member.Label} and {Label(Leader.ServerId)}"
+            : null;
+    }
 
     private static RaftStatus? Newest(IEnumerable<RaftStatus> statuses) =>
         statuses.MaxBy(static status => (status.LastLogTerm, status.LastLogIndex));
@@ -447,7 +447,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     {
         if (DisputeWarning is not { } warning)
         {
-            return Tolerance < 0 ? AdviceWithoutQuorum(worst) : AdviceFor(worst);
+            return Tolerance < 0 ? AdviceWithoutQuorum(worst) : DescribeCutLink(worst) ?? AdviceFor(worst);
         }
 
         // A replica that lags is not caught up during a dispute, because that would overwrite what may be the right state.

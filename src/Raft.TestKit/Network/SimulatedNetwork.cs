@@ -42,6 +42,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     // The extra delay of each link. Only looked up by key, never enumerated, so its order cannot affect determinism.
     private readonly Dictionary<(ServerId From, ServerId To), TimeSpan> _delays = [];
     private readonly List<(ServerId From, ServerId To, Func<IPeerMessage, bool> IsDropped)> _drops = [];
+    private readonly Dictionary<(ServerId From, ServerId To), ThinLink> _thinLinks = [];
 
     public NetworkFaults Faults { get; set; } = new();
 
@@ -124,7 +125,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         }
     }
 
-    /// <summary>Removes all cuts, drop rules and delays from all links.</summary>
+    /// <summary>Removes all cuts, drop rules, delays and bandwidth limits from all links.</summary>
     public void HealAll()
     {
         OnceSent = null;
@@ -132,6 +133,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         _cuts.Clear();
         _drops.Clear();
         _delays.Clear();
+        _thinLinks.Clear();
     }
 
     /// <summary>Drops the messages on a link that match a predicate.</summary>
@@ -143,6 +145,11 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>Adds to the extra delay of a link. A negative value undoes an earlier addition.</summary>
     public void AddDelay(ServerId from, ServerId to, TimeSpan by) =>
         _delays[(from, to)] = _delays.GetValueOrDefault((from, to)) + by;
+
+    /// <summary>Limits the bandwidth of a link, until the link is widened again.</summary>
+    public ThinLink Narrow(ServerId from, ServerId to, double bytesPerSecond) => _thinLinks[(from, to)] = new(bytesPerSecond);
+
+    public void Widen(ServerId from, ServerId to) => _thinLinks.Remove((from, to));
 
     public bool IsCut(ServerId from, ServerId to) => _cuts.GetValueOrDefault((from, to)) > 0;
 
@@ -222,6 +229,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         }
 
         var envelope = Serialize(message);
+        var linkDelay = _delays.GetValueOrDefault((from.Id, to.Id))
+            + (_thinLinks.GetValueOrDefault((from.Id, to.Id))?.Carry(message, envelope.Bytes.Length, world.Elapsed) ?? default);
 
         // Client traffic is never duplicated: a forwarded request that was delivered twice would be applied twice, and TCP
         // does not duplicate.
@@ -229,7 +238,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         for (var copy = 0; copy < copies; copy++)
         {
             world.Schedule(
-                DrawDelay() + _delays.GetValueOrDefault((from.Id, to.Id)) + (Lateness?.Invoke(message) ?? TimeSpan.Zero),
+                DrawDelay() + linkDelay + (Lateness?.Invoke(message) ?? TimeSpan.Zero),
                 null,
                 () => Deliver(from, incarnation, to, target, envelope, sender, isClientTraffic));
         }

@@ -206,12 +206,9 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         new("older snapshots used although the log does not reach them", "Node/Consensus/Snapshots/SnapshotSelector.cs",
             "older.Index >= state.Log.BaseIndex)", "older.Index >= 0)"),
         new("follower read does not wait for its read index", "Node/Consensus/Follower/FollowerReadHandler.cs",
-            "_reads.TakeCommitted(state.CommitIndex)", "_reads.TakeCommitted(long.MaxValue)"),
+            "ServeApplied(machine.LastApplied);", "ServeApplied(long.MaxValue);"),
         new("read index returned without confirming leadership", "Node/Consensus/Leader/LeaderReads.cs",
-            "EnqueueForConfirmation(new PendingRead(null, output.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)\n"
-                + "            {\n                ReadIndexRequest = request,\n            });",
-            "queries.Serve([new PendingRead(null, output.Sender, state.Now, state.Now) { ReadIndexRequest = request }], "
-                + "TimeSpan.Zero);"),
+            "if (IsCurrent && IsConfirmedBy(request.Header))", "if (IsCurrent || IsConfirmedBy(request.Header))"),
         new("leader lease outlives a leadership transfer", "Node/Consensus/Leader/LeaderReads.cs",
             "        && !leadership.HasSentTimeoutNow\n", string.Empty),
         new("leader lease promise lost in a restart", "Node/RaftNode.Voting.cs",
@@ -594,6 +591,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         .. Levels,
         .. WholeCopies,
         .. Phases,
+        .. Networks,
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

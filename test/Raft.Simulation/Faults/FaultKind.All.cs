@@ -24,6 +24,8 @@ internal sealed partial record FaultKind
         new FaultKind("deposed leader", static (from, duration) =>
             from.Random.Chance(0.4) ? Recurring("deposed leader", DeposedLeaderReads.Draw).Draw(from, duration) : []),
         Recurring("slow links", DrawSlowLinks),
+        Recurring("thin links", static from => new ThinLinks(
+            DrawLinks(from), from.Random.Pick(5000, 20_000, 200_000), from.Length(0.1, 5, 20))),
         Recurring("disk stall", static from => new DiskStall(from.Victim(), from.Length(0.05, 4, 15))),
         Recurring("disk failure", static from => new DiskFailure(from.Victim(), from.Seconds(0.05, 3))),
         Recurring("clock jump", static from => new ClockJump(from.Victim(), from.Seconds(-10, 10))),
@@ -102,24 +104,21 @@ internal sealed partial record FaultKind
 
     private static LinkCut DrawOneWayCuts(FaultDraw from)
     {
-        ImmutableArray<(ServerId, ServerId)> links =
-        [
-            .. from.Servers.SelectMany(_ => from.Servers, static (one, other) => (one, other))
-                .Where(link => link.one != link.other && from.Random.Chance(0.3)),
-        ];
+        var links = DrawLinks(from);
         return new LinkCut(
             $"cut {string.Join(' ', links.Select(static link => $"{link.Item1}->{link.Item2}"))}",
             links,
             from.Length(0.1, 5, 20));
     }
 
-    private static SlowLinks DrawSlowLinks(FaultDraw from) => new(
-        [
-            .. from.Servers.SelectMany(_ => from.Servers, static (one, other) => (one, other))
-                .Where(link => link.one != link.other && from.Random.Chance(0.3)),
-        ],
-        from.Seconds(0.01, from.Random.Pick(0.1, 0.5, 3)),
-        from.Length(0.1, 5, 20));
+    private static SlowLinks DrawSlowLinks(FaultDraw from) =>
+        new(DrawLinks(from), from.Seconds(0.01, from.Random.Pick(0.1, 0.5, 3)), from.Length(0.1, 5, 20));
+
+    private static ImmutableArray<(ServerId From, ServerId To)> DrawLinks(FaultDraw from) =>
+    [
+        .. from.Servers.SelectMany(_ => from.Servers, static (one, other) => (one, other))
+            .Where(link => link.one != link.other && from.Random.Chance(0.3)),
+    ];
 
     private static NetworkNoise? DrawNetworkNoise(FaultDraw from, TimeSpan length)
     {

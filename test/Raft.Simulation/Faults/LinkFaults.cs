@@ -68,6 +68,24 @@ internal sealed record LateTransfer(TimeSpan By) : Fault
     }
 }
 
+/// <summary>Limits the bandwidth of some one-way links.</summary>
+internal sealed record ThinLinks(ImmutableArray<(ServerId From, ServerId To)> Links, int BytesPerSecond, TimeSpan For) : Fault
+{
+    protected override string Description =>
+        $"{BytesPerSecond} B/s on {string.Join(' ', Links.Select(static link => $"{link.From}->{link.To}"))}, "
+            + $"for {FormatDuration(For)}";
+
+    public override void Inject(Nemesis nemesis)
+    {
+        var network = nemesis.Group.Network;
+        foreach (var (from, to) in Links)
+        {
+            network.Narrow(from, to, BytesPerSecond);
+            nemesis.ScheduleAfter(For, () => network.Widen(from, to));
+        }
+    }
+}
+
 /// <summary>Drops, duplicates and delays random messages.</summary>
 internal sealed record NetworkNoise(
     double LossRate, double DuplicationRate, double LongDelayRate, TimeSpan LongDelay, TimeSpan For) : Fault

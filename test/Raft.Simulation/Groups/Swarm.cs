@@ -78,7 +78,10 @@ internal sealed record Swarm
         var swarm = WithSlowClients(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
         return swarm with
         {
-            Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) },
+            Settings = WithLinkLimits(swarm.Settings, SeededRandom.Stream(seed, "link limits")) with
+            {
+                Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")),
+            },
             HasMetadata = SeededRandom.Stream(seed, "metadata").Chance(0.1),
         };
     }
@@ -90,6 +93,13 @@ internal sealed record Swarm
         CheckDelay = Milliseconds(random.Pick(10, 500, 2000)),
         HashBytesPerSecond = random.Pick(1 << 20, 64 << 20),
         ScrubInterval = TimeSpan.FromSeconds(random.Pick(1, 5)),
+    };
+
+    /// <summary>Sometimes scales the limits of a link down to the simulation's small messages.</summary>
+    private static RaftSettings WithLinkLimits(RaftSettings settings, SeededRandom random) => settings with
+    {
+        Replication = settings.Replication with { MinBytesInFlight = random.Pick(100, 1000, 64 * 1024) },
+        Snapshots = settings.Snapshots with { MaxTransferRate = random.Pick(0, 0, 50) * settings.Replication.MaxBytesPerMessage },
     };
 
     /// <summary>Gives a quarter of the seeds a few slow clients, so that the group is often idle.</summary>

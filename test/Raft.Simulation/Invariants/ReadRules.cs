@@ -7,8 +7,8 @@ namespace Raft.Simulation.Invariants;
 
 /// <summary>
 /// Checks the two rules of a linearizable read (dissertation 6.4) from what crosses the network. A read must include every entry
-/// that was committed before it arrived. Unless it relies on a leader lease, a leader must also have received a majority's
-/// responses to heartbeats that were sent after it arrived.
+/// that was committed before it arrived. Unless it relies on a leader lease, a majority must also have confirmed a leader after
+/// it arrived: by a response to a later heartbeat, or by a later request for a read index. The same holds for such a request.
 /// </summary>
 /// <remarks>
 /// A read that breaks the second rule returns a stale value only if its leader is deposed in just that moment. So the history
@@ -21,6 +21,7 @@ internal sealed class ReadRules(SimulatedWorld world, RaftRules rules, List<Simu
     private readonly Dictionary<(Link Link, long Sequence), long> _sentAt = [];
     private readonly Dictionary<Link, long> _acknowledged = [];
     private readonly Dictionary<ServerId, NodeObservation> _leaders = [];
+    private readonly Dictionary<(ServerId Follower, long Sequence), (long SentAt, long Committed)> _indexRequests = [];
     private long _lastArrival = -1;
 
     // The reads that have arrived up to this time are confirmed.
@@ -58,7 +59,7 @@ internal sealed class ReadRules(SimulatedWorld world, RaftRules rules, List<Simu
 
             if (needsHeartbeats && !IsConfirmed(arrival))
             {
-                rules.Report($"unconfirmed read: {Describe()} was served before a majority had responded to a later heartbeat");
+                rules.Report($"unconfirmed read: {Describe()} was served before a majority had confirmed the leader");
             }
         };
 
@@ -72,11 +73,23 @@ internal sealed class ReadRules(SimulatedWorld world, RaftRules rules, List<Simu
         {
             _sentAt[(new Link(header.From, header.To, header.Term), heartbeat.Sequence)] = world.Now;
         }
+        else if (message is RequestReadIndex { Header: var from } request)
+        {
+            _lastArrival = world.Now;
+            _sentAt[(new Link(from.To, from.From, from.Term), request.Sequence)] = world.Now;
+            _indexRequests[(from.From, request.Sequence)] = (world.Now, rules.Committed);
+        }
+        else if (message is ReadIndexResponse response)
+        {
+            Check(response);
+        }
     }
 
     public void OnDelivered(SimulatedServer receiver, IPeerMessage message)
     {
-        if (!HasUnconfirmedRead || message is not HeartbeatResponse { Header: var header } response)
+        var header = message.Header;
+        var sequence = (message as HeartbeatResponse)?.Sequence ?? (message as RequestReadIndex)?.Sequence;
+        if (!HasUnconfirmedRead || sequence is null)
         {
             return;
         }
@@ -85,7 +98,7 @@ internal sealed class ReadRules(SimulatedWorld world, RaftRules rules, List<Simu
         var link = new Link(receiver.Id, header.From, header.Term);
         var hasLostDisk = receiver.Observe()?.Configuration is { } configuration
             && configuration.IsVoter(header.From) && !configuration.MatchesJournal(header.From, header.Journal);
-        if (!hasLostDisk && _sentAt.TryGetValue((link, response.Sequence), out var sentAt))
+        if (!hasLostDisk && _sentAt.TryGetValue((link, sequence.Value), out var sentAt))
         {
             _acknowledged[link] = Math.Max(sentAt, _acknowledged.GetValueOrDefault(link));
         }
@@ -103,6 +116,26 @@ internal sealed class ReadRules(SimulatedWorld world, RaftRules rules, List<Simu
         {
             _leaders[server] = node;
             CountResponses(server, node);
+        }
+    }
+
+    private void Check(ReadIndexResponse response)
+    {
+        var (leader, follower) = (response.Header.From, response.Header.To);
+        if (!_indexRequests.Remove((follower, response.Sequence), out var request))
+        {
+            return;
+        }
+
+        if (response.Index < request.Committed)
+        {
+            rules.Report(
+                $"stale read index: {leader} gave {follower} {response.Index}, after {request.Committed} was committed");
+        }
+
+        if (!IsConfirmed(request.SentAt))
+        {
+            rules.Report($"unconfirmed read index: {leader} responded to {follower} before a majority had confirmed it");
         }
     }
 

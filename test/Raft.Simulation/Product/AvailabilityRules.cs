@@ -45,6 +45,38 @@ internal sealed class AvailabilityRules(Service service)
         }
     }
 
+    /// <summary>Cuts one site, with a follower and the clients, off from the leader. The others reach both.</summary>
+    public async Task CheckCutLinkAsync()
+    {
+        if (Group.Leader is not { Node.Term: var term } leader || Cluster.Library.LevelOf(leader.Id) < LibraryUpgrade.Next
+            || Group.Voters.FindAll(one => one != leader) is not [var remote, _, ..])
+        {
+            return;
+        }
+
+        var hosts = service.Hosts;
+        var links = new[] { remote.Id, SimulatedHosts.Clients }.SelectMany(end => new[] { (leader.Id, end), (end, leader.Id) })
+            .ToList();
+        var hints = Cluster.World.Hints;
+        Cluster.World.Hints = null;
+        links.ForEach(link => hosts.Cut(link.Item1, link.Item2));
+        var client = service.StartFrontEnd();
+        var isServed = await Cluster.TryAsync(client.RequestAsync<IRaftReply>(new ApplyBarrier()));
+        await Cluster.DelayAsync(TimeSpan.FromSeconds(2));
+        await RequirePromptAsync(Cluster.TryAsync(client.RequestAsync<IRaftReply>(new ApplyBarrier())), "one link is cut");
+        var verdict = await service.Deployment.SurveyAsync(remote.Id);
+        var namesLink = verdict.Problem?.Contains($"the link between {remote.Id} and {leader.Id}", StringComparison.Ordinal);
+        if (Group.Leader?.Node?.Term == term && (!isServed || !verdict.HasQuorum || namesLink != true))
+        {
+            Cluster.Report($"one cut link stops a site; served: {isServed}; {remote.Id} says: {verdict.Problem}; {Group}");
+        }
+
+        Cluster.World.System.Stop(client.Actor);
+        links.ForEach(link => hosts.HealLink(link.Item1, link.Item2));
+        await Cluster.DelayAsync(DetectionTime);
+        Cluster.World.Hints = hints;
+    }
+
     public async Task CheckBlockedServerAsync()
     {
         var blocked = _random.Chance(0.5) ? Group.Leader : _random.Pick<Replica>([.. Group.Voters]);

@@ -32,6 +32,31 @@ internal static class ClusterFaults
         await IsolateAsync(run, run.Cluster.Services, server, share: run.Random.Pick(1, 0.5));
     }
 
+    /// <summary>Cuts the clients off from one server, which also loses some of its links to the others.</summary>
+    public static async Task CutLinksAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        var groups = run.Cluster.Services.ConvertAll(static service => service.Hosts);
+        var others = run.Cluster.Servers.Remove(server).Where(_ => run.Random.Chance(0.3)).Append(SimulatedHosts.Clients);
+        var links = others.SelectMany(other => new[] { (From: server, To: other), (From: other, To: server) }).ToList();
+        run.Begin($"{server}");
+        groups.ForEach(hosts => links.ForEach(link => hosts.Cut(link.From, link.To)));
+        await run.WaitAsync();
+        groups.ForEach(hosts => links.ForEach(link => hosts.HealLink(link.From, link.To)));
+    }
+
+    public static async Task NarrowLinksAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        var networks = run.Cluster.Services.ConvertAll(static service => service.Hosts.Network);
+        var others = run.Cluster.Servers.Remove(server).ToList();
+        var bytesPerSecond = run.Random.Pick(20_000, 200_000);
+        run.Begin($"{server}");
+        networks.ForEach(network => others.ForEach(other => network.Narrow(other, server, bytesPerSecond)));
+        await run.WaitAsync();
+        networks.ForEach(network => others.ForEach(other => network.Widen(other, server)));
+    }
+
     /// <summary>Breaks a server's connections several times, for just long enough to lose what is in flight.</summary>
     public static async Task ResetConnectionsAsync(StepRun run)
     {

@@ -143,6 +143,13 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         var availability = new AvailabilityRules(Services[0]);
         await availability.CheckResetAsync();
         await availability.CheckBlockedServerAsync();
+        if (SeededRandom.Stream(cluster.World.Seed, "cut link").Chance(0.3))
+        {
+            await RequireAsync(bound, FindUnhealthy);
+            await availability.CheckCutLinkAsync();
+            await RequireAsync(bound, FindUnhealthy);
+        }
+
         if (Services is [LedgerService ledger])
         {
             await CheckTimerAsync(ledger, bound);

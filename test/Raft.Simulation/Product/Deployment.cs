@@ -58,20 +58,21 @@ internal sealed class Deployment(Service service)
     {
         var self = service.ProcessOf(observer).Address;
         var contacts = _servers[observer].Process.ContactsOf(service.Name).Prepend(self);
-        var health = await GroupHealth.SurveyAsync(
-            service.Name, self, [.. contacts], address => AskAsync(observer, address), Cluster.DelayAsync);
+        var health = await new GroupSurvey(
+            service.Name, self, (address, request) => AskAsync(observer, address, request), Cluster.DelayAsync)
+            .RunAsync([.. contacts]);
         return health with { OtherHistory = ReportOf(observer)?.OtherHistory };
     }
 
     /// <summary>Returns a server's status, whichever links are cut; null if it is down.</summary>
-    public Task<RaftStatus?> AskLocallyAsync(ServerId server) => AskAsync(server, service.ProcessOf(server).Address);
+    public Task<RaftStatus?> AskLocallyAsync(ServerId server) => AskAsync(server, service.ProcessOf(server).Address, new());
 
-    private async Task<RaftStatus?> AskAsync(ServerId observer, string address)
+    private async Task<RaftStatus?> AskAsync(ServerId observer, string address, GetStatus request)
     {
         try
         {
             var server = service.Hosts.Connect(observer, address);
-            return await server.AskRemoteAsync(new GetStatus(), StatusTimeout, CancellationToken.None) as RaftStatus;
+            return await server.AskRemoteAsync(request, StatusTimeout, CancellationToken.None) as RaftStatus;
         }
         catch (AskTimeoutException)
         {

@@ -91,7 +91,7 @@ internal sealed class SimulatedCluster : ClientEnvironment
     {
         var hosts = Services.Find(one => ServerPath.NameOf(one.Name) == name)?.Hosts
             ?? Copies.Find(one => ServerPath.NameOf(one.Name) == name) ?? ForeignService!.Hosts;
-        return hosts.Connect(default, address);
+        return hosts.Connect(SimulatedHosts.Clients, address);
     }
 
     public List<SimulatedProcess> ProcessesOf(ServerId server) => Services.ConvertAll(service => service.ProcessOf(server));

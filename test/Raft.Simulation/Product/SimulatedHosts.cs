@@ -12,6 +12,8 @@ internal sealed class SimulatedHosts
     private readonly Dictionary<Incarnation, SimulatedServer> _nodes = [];
     private readonly List<(ServerId From, ServerId To)> _cuts = [];
     private readonly Dictionary<ServerId, SimulatedHosts> _borrowers = [];
+    private readonly SeededRandom _localReads;
+    private double _localReadRate;
     private int _disks;
 
     /// <summary>Creates the processes with empty disks, but does not start them.</summary>
@@ -25,6 +27,8 @@ internal sealed class SimulatedHosts
         Plan = plan;
         Name = name;
         Prefix = prefix;
+        _localReads = SeededRandom.Stream(world.Seed, $"local reads of {prefix}");
+        _localReadRate = _localReads.Pick(0, 0.5);
         Network = new SimulatedNetwork(world) { OnSend = static (_, _, _) => { }, Crash = static _ => { } };
         Network.Faults = plan.Network;
         Servers =
@@ -39,6 +43,9 @@ internal sealed class SimulatedHosts
             [.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
         world.Stepped += OnStepped;
     }
+
+    /// <summary>Stands for all clients at the end of a link.</summary>
+    public static ServerId Clients => default;
 
     public SimulatedWorld World { get; }
 
@@ -120,6 +127,7 @@ internal sealed class SimulatedHosts
     {
         _cuts.ToList().ForEach(cut => HealLink(cut.From, cut.To));
         Network.Faults = new NetworkFaults();
+        _localReadRate = 0;
         Processes.ForEach(static process => process.IsDiskFull = false);
         Processes.ForEach(static process => process.Pause(TimeSpan.Zero));
         Processes.ForEach(static process => process.StartProcess());
@@ -160,6 +168,15 @@ internal sealed class SimulatedHosts
             if (!to.IsUp && _borrowers.TryGetValue(to.Id, out var borrower))
             {
                 borrower.Connect(from, address).Tell(request, sender);
+                return;
+            }
+
+            // No simulated client shares a process with a server, which would get its default reads.
+            if (request is Read { Consistency: ReadConsistency.Linearizable, MayBeForwarded: false } read
+                && _localReads.Chance(_localReadRate) && _localReads.Pick<SimulatedServer>([.. Servers]) is { IsUp: true } local
+                && InitialConfiguration.Contains(local.Id))
+            {
+                Connect(from, local.Address).Tell(read with { MayBeForwarded = true }, sender);
                 return;
             }
 

@@ -17,6 +17,8 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("power loss", IsFault: true, ClusterFaults.LosePowerAsync),
         new("pause", IsFault: true, ClusterFaults.PauseAsync),
         new("cut", IsFault: true, ClusterFaults.CutAsync),
+        new("cut links", IsFault: true, ClusterFaults.CutLinksAsync),
+        new("thin links", IsFault: true, ClusterFaults.NarrowLinksAsync),
         new("connection reset", IsFault: true, ClusterFaults.ResetConnectionsAsync),
         new("slow machine", IsFault: true, ClusterFaults.BlockStateMachinesAsync),
         new("slow queries", IsFault: true, QueryBursts.SendAsync),

@@ -12,6 +12,9 @@ internal interface IServerHealth
     /// <summary>Describes a state machine that is blocked on this server alone; otherwise null.</summary>
     string? BlockedReason { get; }
 
+    /// <summary>Whether this follower may serve a read that was meant for the leader: nothing is wrong with its state.</summary>
+    bool MayStandInForLeader { get; }
+
     /// <summary>Takes what the leader's heartbeat says about the other servers.</summary>
     void OnHeartbeat(Heartbeat heartbeat);
 

@@ -8,15 +8,22 @@ namespace Raft.Actors.Node.Consensus.Follower;
 
 /// <summary>
 /// Serves reads on a server that is not the leader (dissertation 6.4). A read waits for the leader's read index, and then for
-/// the local commit index to reach it. A bounded-staleness read is served immediately if the local state is known to be fresh
-/// enough.
+/// this server to apply it. A bounded-staleness read is served immediately if the local state is known to be fresh enough. A read
+/// of the default consistency is served here only while that is quicker than forwarding it.
 /// </summary>
 internal sealed class FollowerReadHandler(
     NodeState state, NodeOutput output, StateMachineProxy machine, IServerHealth health, QueryDispatcher queries,
-    long firstSequence)
+    RequestForwarder forwarder, long firstSequence)
 {
+    // What forwarding a read costs beyond its round trip, with room for the noise of a busy machine.
+    private static readonly TimeSpan ForwardingOverhead = TimeSpan.FromMilliseconds(2);
+
     // Sequence numbers start at a random value, so that a read index response cannot be forged.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
+
+    // The moving average of the time from the arrival of a read index until it is applied.
+    private TimeSpan _applyDelay;
+    private bool _hasDefaultReads;
 
     /// <summary>The number of waiting reads.</summary>
     public int Count => _reads.Count;
@@ -24,6 +31,8 @@ internal sealed class FollowerReadHandler(
     private TimeSpan? Staleness => _reads.FreshAsOf is { } fresh ? state.Now - fresh : null;
 
     private bool HasLeader => state.Configuration.Contains(state.Leader.Id);
+
+    private TimeSpan ForwardingTime => _reads.RoundTrip + ForwardingOverhead;
 
     public void OnReadIndexResponse(ReadIndexResponse response)
     {
@@ -33,7 +42,7 @@ internal sealed class FollowerReadHandler(
             state.CheckAgainstCommitted(response.Index, response.Header.Term, response.Header.From);
         }
 
-        _reads.OnResponse(response.Sequence, response.Index);
+        _reads.OnResponse(response.Sequence, response.Index, state.Now);
     }
 
     /// <summary>Handles a read whose consistency level does not require the leader to serve it.</summary>
@@ -65,6 +74,44 @@ internal sealed class FollowerReadHandler(
                 break;
         }
     }
+
+    /// <summary>
+    /// Serves a read of the default consistency, which saves a round trip. Returns false if it must go to the leader, because
+    /// this server may not serve it, or would delay it.
+    /// </summary>
+    public bool TryServeDefault(Read read)
+    {
+        if (read.Consistency != ReadConsistency.Linearizable || !forwarder.MayForward(read) || !HasLeader || !state.IsVoter
+            || !health.MayStandInForLeader)
+        {
+            return false;
+        }
+
+        var pending = NewRead(read);
+        if (IsHeldUp(pending.Since))
+        {
+            return false;
+        }
+
+        if (_applyDelay > ForwardingTime)
+        {
+            // A request without reads shows when this server keeps up again.
+            if (_reads.IsIdle)
+            {
+                _reads.ScheduleRequest();
+            }
+
+            return false;
+        }
+
+        _hasDefaultReads = true;
+        Add(pending);
+        return true;
+    }
+
+    /// <summary>Returns whether an unapplied read index or a running query is older than the time to forward a read.</summary>
+    private bool IsHeldUp(TimeSpan now) =>
+        now - _reads.Awaited?.Since > ForwardingTime || now - machine.Shared.Busy.QuerySince > ForwardingTime;
 
     /// <summary>
     /// Resolves the start index for a watcher that wants only future changes, using the leader's read index. The local
@@ -144,14 +191,18 @@ internal sealed class FollowerReadHandler(
         {
             output.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.RecordRequest(now)));
         }
+        else if (_reads.GetTimerDelay(now) is { } delay)
+        {
+            output.EnsureTimer(NodeTick.ReadsDue, delay);
+        }
     }
 
     /// <summary>Abandons the outstanding read index request, because the leader has changed or a connection was reset.</summary>
     public void OnRequestLost() => _reads.MarkRequestsLost();
 
     /// <summary>
-    /// Serves the reads whose read index is committed and dispatched to the state machine, and requests a read index for the
-    /// others. A server without a state rejects all waiting reads.
+    /// Serves the reads whose read index is applied, and requests a read index for the others. A server without a state rejects
+    /// the waiting reads that it cannot forward.
     /// </summary>
     public void ProcessWaiting()
     {
@@ -162,16 +213,63 @@ internal sealed class FollowerReadHandler(
 
         if (machine.UnavailableReason is { } reason)
         {
+            ForwardDefaultReads();
             RefuseAll(new Unavailable(reason));
             return;
         }
 
-        if (!machine.IsBlockedBySkip && _reads.TakeCommitted(state.CommitIndex) is { Count: > 0 } committed)
+        if (!machine.IsBlockedBySkip)
         {
-            queries.Serve(committed, Staleness);
+            ServeApplied(machine.LastApplied);
+        }
+
+        if (_hasDefaultReads && _reads.Awaited is not null)
+        {
+            if (IsHeldUp(state.Now))
+            {
+                ForwardDefaultReads();
+            }
+            else
+            {
+                output.EnsureTimer(NodeTick.ReadsDue, ForwardingTime);
+            }
         }
 
         RequestReadIndexIfDue();
+    }
+
+    private void ServeApplied(long lastApplied)
+    {
+        if (_reads.Awaited is not var (index, since) || index > lastApplied)
+        {
+            return;
+        }
+
+        // One long stall must not keep the reads away for long after it has ended.
+        var delay = new TimeSpan(Math.Min((state.Now - since).Ticks, 4 * ForwardingTime.Ticks));
+        _applyDelay += (delay - _applyDelay) / 8;
+        if (_reads.TakeApplied(lastApplied) is { Count: > 0 } applied)
+        {
+            queries.Serve(applied, Staleness);
+        }
+    }
+
+    private void ForwardDefaultReads()
+    {
+        if (!_hasDefaultReads || state.KnownLeader is not { } leader)
+        {
+            return;
+        }
+
+        _hasDefaultReads = false;
+        foreach (var read in _reads.TakeWhere(static read => read.Origin?.Consistency == ReadConsistency.Linearizable))
+        {
+            forwarder.Forward(read.Origin!, read.Client, read.Since, leader);
+            if (machine.Shared.Queries.IsCancelled(read.Origin!.Id))
+            {
+                forwarder.Cancel(read.Origin.Id);
+            }
+        }
     }
 
     /// <summary>

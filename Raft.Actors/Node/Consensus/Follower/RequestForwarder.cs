@@ -22,6 +22,9 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     private readonly SortedDictionary<long, PendingForward> _pending = [];
+
+    // The ids of the pending reads that their callers may yet cancel.
+    private readonly HashSet<long> _cancellable = [];
     private long? _incarnation;
     private long _lastNumber;
     private long _bytes;
@@ -35,12 +38,14 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
     /// <summary>The number of forwarded requests without a response.</summary>
     public int Count => _pending.Count;
 
-    /// <summary>
-    /// Forwards a request to the leader if <c>raft.apply-on-follower</c> allows it. Returns whether the request was handled.
-    /// </summary>
+    /// <summary>Returns whether <c>raft.apply-on-follower</c> or the request itself allows forwarding.</summary>
+    public bool MayForward(IRaftRequest request) =>
+        state.Settings.ApplyOnFollower == ApplyOnFollower.Forward || request is GroupBoundRequest { MayBeForwarded: true };
+
+    /// <summary>Forwards the current request to the leader if that is allowed. Returns whether it was handled.</summary>
     public bool TryForward(IRaftRequest request)
     {
-        if (state.Settings.ApplyOnFollower != ApplyOnFollower.Forward || state.KnownLeader is not { } leader)
+        if (!MayForward(request) || state.KnownLeader is not { } leader)
         {
             return false;
         }
@@ -48,7 +53,7 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
         switch (RequestRules.Of(request).Forwarding)
         {
             case ForwardingMode.Tracked:
-                Forward(request, leader);
+                Forward(request, output.Sender, state.Now, leader);
                 return true;
             case ForwardingMode.Untracked:
                 output.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), output.Sender);
@@ -58,14 +63,15 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
         }
     }
 
-    private void Forward(IRaftRequest request, Server leader)
+    /// <summary>Forwards a request that arrived at a given time, and tracks it.</summary>
+    public void Forward(IRaftRequest request, IActorRef client, TimeSpan since, Server leader)
     {
         var size = RequestRules.Of(request).Size;
         var limits = state.Settings.Admission;
         if (_pending.Count >= limits.MaxCommandsInFlight || (_pending.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
             // Reject the request here, because the leader would be at its in-flight limit too.
-            output.Reply(new Overloaded(_pending.Count, RetryAfter));
+            output.Tell(client, new Overloaded(_pending.Count, RetryAfter));
             return;
         }
 
@@ -76,10 +82,24 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
             output.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
         }
 
-        var pending = new PendingForward(++_lastNumber, request, output.Sender, state.Now);
+        var pending = new PendingForward(++_lastNumber, request, client, since);
         _pending.Add(pending.Number, pending);
         _bytes += size;
+        if (request is Read { Id: > 0 } read)
+        {
+            _cancellable.Add(read.Id);
+        }
+
         Send(pending, leader);
+    }
+
+    /// <summary>Ends a forwarded read at the leader, which its client may be unable to reach.</summary>
+    public void Cancel(long readId)
+    {
+        if (_cancellable.Remove(readId) && state.KnownLeader is { } leader && leader.Id != state.Self)
+        {
+            output.Tell(output.Resolve(leader), new CancelRead(readId));
+        }
     }
 
     public void OnResponse(PendingForward pending, object response)
@@ -230,11 +250,7 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
             }
         }
 
-        if (!output.Timers.IsTimerActive(NodeTick.ForwardingReset))
-        {
-            output.Timers.StartSingleTimer(
-                NodeTick.ForwardingReset, NodeTick.ForwardingReset, state.Settings.HeartbeatTimeout / 4);
-        }
+        output.EnsureTimer(NodeTick.ForwardingReset, state.Settings.HeartbeatTimeout / 4);
     }
 
     public void FailLost()
@@ -253,16 +269,22 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
         pending.Leader = leader.Id;
         pending.Term = state.Term;
         pending.Attempts++;
+        var request = WithRemainingTime(pending);
         if (leader.Id == state.Self)
         {
-            output.Self.Tell(pending.Request, pending.ReplyTo);
+            output.Self.Tell(request, pending.ReplyTo);
         }
         else
         {
-            var forwarded = new ForwardedRequest(state.HeaderTo(leader.Id), pending.Request) { Position = PositionOf(pending) };
+            var forwarded = new ForwardedRequest(state.HeaderTo(leader.Id), request) { Position = PositionOf(pending) };
             output.Resolve(leader).Tell(forwarded, pending.ReplyTo);
         }
     }
+
+    /// <summary>Shortens a read's timeout by the time that it has spent here, so that it still ends with its caller.</summary>
+    private IRaftRequest WithRemainingTime(PendingForward pending) => pending.Request is Read { Timeout: { } timeout } read
+        ? read with { Timeout = new TimeSpan(Math.Max(0, (timeout - (state.Now - pending.Since)).Ticks)) }
+        : pending.Request;
 
     /// <summary>Numbers a command that no session orders, for the leader's <see cref="ForwardedCommands"/>.</summary>
     private ForwardPosition? PositionOf(PendingForward pending)
@@ -292,6 +314,11 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
         }
 
         _bytes -= pending.Rules.Size;
+        if (pending.Request is Read read)
+        {
+            _cancellable.Remove(read.Id);
+        }
+
         pending.ReplyTo!.Close();
         return true;
     }

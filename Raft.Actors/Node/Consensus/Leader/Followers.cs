@@ -229,6 +229,16 @@ internal sealed class Followers(NodeState state, NodeOutput output, LeaderState 
         }
     }
 
+    /// <summary>Sends a follower the commit index without delay, because reads wait for it there.</summary>
+    public void HastenCommitIndex(ServerId server)
+    {
+        if (Find(server) is { } follower && follower.WantedCommitIndex < state.CommitIndex)
+        {
+            follower.WantedCommitIndex = state.CommitIndex;
+            output.Tell(follower.Replicator, new CommitIndexWanted(state.CommitIndex));
+        }
+    }
+
     /// <summary>Sends an immediate heartbeat to every follower to confirm that this server is still the leader.</summary>
     public void BeginRound(long round)
     {

@@ -15,6 +15,7 @@ internal sealed class LeaderReads(
     LeadershipTransferTracker leadershipTransfer, QueryDispatcher queries, IRequestPolicy policy)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
+    private readonly RoundPacer _pacer = new();
 
     /// <summary>The number of reads waiting for leadership to be confirmed.</summary>
     public int Count => _waiting.Count;
@@ -45,11 +46,10 @@ internal sealed class LeaderReads(
     private TimeSpan? Staleness => IsCurrent && leadership.ConfirmedAt is { } confirmed ? state.Now - confirmed : null;
 
     /// <summary>
-    /// Whether to start a heartbeat round: reads are waiting and the previous round is complete. Only one round is in flight,
-    /// and reads that arrive during it share the next. No round starts before the first commit of the term, because until
-    /// then the leader does not know the commit index.
+    /// Whether to start a heartbeat round for the reads that wait for one. No round starts before the first commit of the term,
+    /// because until then the leader does not know the commit index.
     /// </summary>
-    public bool IsRoundDue => _waiting.NeedsRound && IsCurrent && _waiting.IsConfirmed(state.Configuration.Voters);
+    public bool IsRoundDue => _waiting.NeedsRound && IsCurrent && _pacer.MayStart(state.Now);
 
     /// <summary>
     /// Serves a client's read immediately if its consistency level allows, and otherwise queues it for confirmation.
@@ -67,17 +67,22 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>
-    /// Handles a follower's read index request. If too many reads are waiting, the request is dropped and the follower
-    /// retries.
+    /// Handles a follower's read index request. If it needs a round and too many reads are waiting, it is dropped, and the
+    /// follower retries.
     /// </summary>
     public void OnRequestReadIndex(RequestReadIndex request)
     {
-        if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
+        var read = new PendingRead(null, output.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
         {
-            EnqueueForConfirmation(new PendingRead(null, output.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
-            {
-                ReadIndexRequest = request,
-            });
+            ReadIndexRequest = request,
+        };
+        if (IsCurrent && IsConfirmedBy(request.Header))
+        {
+            Serve([read]);
+        }
+        else if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
+        {
+            EnqueueForConfirmation(read);
         }
     }
 
@@ -111,16 +116,28 @@ internal sealed class LeaderReads(
         if (IsRoundDue)
         {
             followers.BeginRound(_waiting.StartRound());
+            _pacer.OnStarted(_waiting.Round, state.Now);
         }
     }
 
     /// <summary>Serves the reads whose round a quorum has acknowledged.</summary>
     public void ServeConfirmed()
     {
-        var confirmed = _waiting.TakeConfirmed(state.Configuration.Voters);
+        var voters = state.Configuration.Voters;
+        if (_pacer.HasRoundsInFlight)
+        {
+            var now = state.Now;
+            _pacer.OnConfirmed(_waiting.ConfirmedRound(voters), now);
+            if (_waiting.NeedsRound && _pacer.GetTimerDelay(now) is { } delay)
+            {
+                output.EnsureTimer(NodeTick.ReadsDue, delay);
+            }
+        }
+
+        var confirmed = _waiting.TakeConfirmed(voters);
         if (confirmed.Count > 0)
         {
-            queries.Serve(confirmed, Staleness);
+            Serve(confirmed);
         }
     }
 
@@ -140,6 +157,36 @@ internal sealed class LeaderReads(
         foreach (var read in _waiting.TakeAll())
         {
             Refuse(read, reason);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a follower's request confirms its own reads, so that they need no round. The follower sent it after they
+    /// had arrived, and was still in this term. If the two servers are a majority, no later leader was elected before then.
+    /// </summary>
+    /// <remarks>
+    /// The request may have been delayed for any time. It therefore confirms no other read, and counts neither for the leader
+    /// lease nor for the check of the quorum.
+    /// </remarks>
+    private bool IsConfirmedBy(PeerHeader follower)
+    {
+        var configuration = state.Configuration;
+        var isFollowerCounted = follower.Term == state.Term
+            && configuration.IsVoter(follower.From)
+            && configuration.MatchesJournal(follower.From, follower.Journal);
+        var votes = (isFollowerCounted ? 1 : 0) + (state.IsVoter ? 1 : 0);
+        return votes >= configuration.QuorumSize;
+    }
+
+    private void Serve(IReadOnlyList<PendingRead> confirmed)
+    {
+        queries.Serve(confirmed, Staleness);
+        foreach (var read in confirmed)
+        {
+            if (read.ReadIndexRequest is { } request)
+            {
+                followers.HastenCommitIndex(request.Header.From);
+            }
         }
     }
 

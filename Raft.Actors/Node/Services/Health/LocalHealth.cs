@@ -42,6 +42,10 @@ internal sealed class LocalHealth(
     public string? BlockedReason =>
         monitor.IsBlockedAlone(state.Settings.MaxLag) ? LagReason ?? "its state machine was blocked" : null;
 
+    // During a dispute, the replicas would give different results. During a deploy, this release may yet lack its indexes.
+    public bool MayStandInForLeader => !Eligibility.Has(~Impairments.LowestPriority) && LagReason is null
+        && integrity.Dispute is null && release.Result is null or { Conflict: null, Progress.IsEmpty: true };
+
     /// <summary>Describes a journal whose writes are slow; otherwise null.</summary>
     public string? SlowDiskReason
     {

@@ -111,6 +111,9 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
         // Small messages that decide who leads must not wait for entries or for a snapshot's chunks.
         Heartbeat or HeartbeatResponse => FrameKind.Urgent,
         RequestPreVote or PreVoteResponse or RequestVote or VoteResponse => FrameKind.Urgent,
+
+        // A client takes a server for unreachable if its status is late.
+        GetStatus or RaftStatus => FrameKind.Urgent,
         Applied or ResultNotRetained => FrameKind.CommandResult,
         _ => FrameKind.Ordinary,
     };

@@ -512,6 +512,13 @@ internal static class Samples
         ])),
         ("Apply/traced", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { TraceParent = Cause }),
         ("AppendEntries/traced", new AppendEntries(Identified, 17, 126, 4, Entries, 125) { TraceParent = Cause }),
+        ("Apply/may-be-forwarded", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { MayBeForwarded = true }),
+        ("Read/may-be-forwarded", new Read(new ReadOnlyMemory<byte>(Bytes("get x"))) { MayBeForwarded = true }),
+        ("GetLeader/may-be-forwarded", new GetLeader { MayBeForwarded = true }),
+        ("InstallSnapshotResponse/compression",
+            new InstallSnapshotResponse(Header, 3, InstallStatus.Receiving, 9) { AcceptsCompression = true }),
+        ("StateWanted/compression",
+            new StateTransferRequest(Header, 77, 9, IsRepeated: false, default, default) { AcceptsCompression = true }),
         ("Apply/minimum-version", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { MinimumVersion = 300 }),
         ("EntriesAppended/version",
             new EntriesAppended(

@@ -20,12 +20,14 @@ public sealed class StateStreamTests
             var (random, state) = (new Random(length), new byte[length]);
             random.NextBytes(state);
             byte[]? restored = null;
-            using var outgoing = Outgoing(state);
+            var now = TimeSpan.Zero;
+            using var outgoing = Outgoing(state, () => now);
             using var incoming = new IncomingState(
                 _ => StreamRestore.Of(stream => new BinaryReader(stream).ReadBytes((int)stream.Length), all => restored = all));
             for (var round = 0; round < 1000 && !incoming.IsComplete; round++)
             {
-                var sent = outgoing.ChunksFor(RequestFrom(incoming.Offset, isRepeated: round % 2 == 1)).ToArray();
+                now += TimeSpan.FromSeconds(round);
+                var sent = ChunksFor(outgoing, incoming.Offset, isRepeated: round % 2 == 1);
                 Assert.InRange(sent.Length, 0, 4);
                 StateChunk[] arriving = [.. sent.SelectMany(chunk => Enumerable.Repeat(chunk, random.Next(3)))];
                 random.Shuffle(arriving);
@@ -46,18 +48,19 @@ public sealed class StateStreamTests
         using var one = Outgoing(new byte[40]);
         using var other = Outgoing([1, .. new byte[39]]);
         using var incoming = new IncomingState(_ => throw new InvalidOperationException("no block may reach the state machine"));
-        Assert.All(one.ChunksFor(RequestFrom(0)).Take(2), chunk => Assert.True(incoming.Accept(chunk)));
+        Assert.All(ChunksFor(one, 0).Take(2), chunk => Assert.True(incoming.Accept(chunk)));
 
-        Assert.Throws<MalformedMessageException>(() => incoming.Accept(other.ChunksFor(RequestFrom(0)).ElementAt(2)));
+        Assert.Throws<MalformedMessageException>(() => incoming.Accept(ChunksFor(other, 0)[2]));
     }
 
     [Fact]
     public void State_transfer_sends_a_partial_chunk_when_reading_the_snapshot_is_slow()
     {
         var (now, view) = (TimeSpan.Zero, new StreamSnapshot(static stream => stream.WriteByte(1)));
-        using var outgoing = new OutgoingState(Header, 1, [1], view, chunkBytes: 1000, window: 1, () => now += Milliseconds(60));
+        var settings = SettingsOf(chunkBytes: 1000, window: 1);
+        using var outgoing = new OutgoingState(Header, 1, [1], view, settings, () => now += Milliseconds(60));
 
-        var chunk = Assert.Single(outgoing.ChunksFor(RequestFrom(0)));
+        var chunk = Assert.Single(ChunksFor(outgoing, 0));
 
         Assert.False(chunk.IsLast || chunk.Bytes.IsEmpty);
     }
@@ -76,9 +79,21 @@ public sealed class StateStreamTests
         Assert.Throws<MalformedMessageException>(() => Bookmark.Read(bytes, out _));
     }
 
-    private static OutgoingState Outgoing(byte[] state) =>
-        new(Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), chunkBytes: 16, window: 4, () => default);
+    private static OutgoingState Outgoing(byte[] state, Func<TimeSpan>? clock = null) => new(
+        Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), SettingsOf(chunkBytes: 16, window: 4),
+        clock ?? (static () => default));
 
-    private static StateTransferRequest RequestFrom(long offset, bool isRepeated = false) =>
-        new(Header, 1, offset, isRepeated, default, default);
+    private static RaftSettings SettingsOf(int chunkBytes, int window) => new()
+    {
+        Group = "g",
+        ServerId = Server1,
+        Replication = new() { MaxBytesPerMessage = chunkBytes },
+        Snapshots = new() { MaxMessagesInFlight = window },
+    };
+
+    private static StateChunk[] ChunksFor(OutgoingState outgoing, long offset, bool isRepeated = false)
+    {
+        outgoing.OnRequest(new(Header, 1, offset, isRepeated, default, default));
+        return [.. outgoing.TakeSendable()];
+    }
 }

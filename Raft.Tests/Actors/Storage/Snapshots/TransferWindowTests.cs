@@ -37,12 +37,17 @@ public sealed class TransferWindowTests
     }
 
     [Fact]
-    public void Transfer_resumes_at_the_acknowledged_offset_after_a_loss()
+    public void Timeout_resends_nothing_until_a_poll_has_shown_a_loss()
     {
         var window = StartedWindow();
         SendAll(window);
-        window.OnLoss();
-        Assert.Equal((10L, 10L), (window.Acknowledged, window.Next));
+        window.OnTimeout();
+        var poll = window.RecordSent(0);
+        Assert.Empty(SendAll(window));
+
+        Assert.True(window.OnResponse(poll, 20));
+
+        Assert.Equal((20L, 20L), (window.Acknowledged, window.Next));
         Assert.Single(SendAll(window));
     }
 
@@ -117,21 +122,22 @@ public sealed class TransferWindowTests
 
         for (var round = 0; round < 1000 && arrived < total; round++)
         {
+            Send();
             if (toFollower.Count == 0 && toLeader.Count == 0)
             {
-                window.OnLoss();
-                if (window.IsAllSent)
-                {
-                    // An empty chunk checks whether the follower still has the whole snapshot.
-                    toFollower.Add((window.RecordSent(0), window.Next, 0));
-                }
+                TimeOut();
             }
 
-            Send();
             Deliver(0);
         }
 
         Assert.Equal(total, arrived);
+
+        void TimeOut()
+        {
+            window.OnTimeout();
+            toFollower.Add((window.RecordSent(0), window.Next, 0));
+        }
 
         void Send()
         {
@@ -171,7 +177,7 @@ public sealed class TransferWindowTests
 
             if (fault == 6)
             {
-                window.OnLoss();
+                TimeOut();
             }
         }
     });

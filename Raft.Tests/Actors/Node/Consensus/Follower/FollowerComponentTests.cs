@@ -21,7 +21,8 @@ public sealed class FollowerComponentTests
         var health = _fixture.Services.Health;
         _heartbeatHandler = new HeartbeatHandler(State, Output, health, static () => 0);
         var queries = new QueryDispatcher(State, Output, _fixture.Machine.Shared.Queries);
-        _readHandler = new FollowerReadHandler(State, Output, _fixture.Machine, health, queries, firstSequence: 100);
+        var forwarder = new RequestForwarder(State, Output);
+        _readHandler = new FollowerReadHandler(State, Output, _fixture.Machine, health, queries, forwarder, firstSequence: 100);
     }
 
     private NodeState State => _fixture.State;

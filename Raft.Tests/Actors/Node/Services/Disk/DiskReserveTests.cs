@@ -122,10 +122,11 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     public async Task Removals_reach_every_server_when_all_use_up_their_reserve()
     {
         StartGroup(3);
-        var leader = await Leader();
+        await Leader();
         await SetFreeAsync(HalfUsed, [.. Servers]);
 
-        await Apply(leader, "remove");
+        // The leader may yield before it has heard that the other disks are as full as its own.
+        await Apply(await Leader(), "remove");
 
         await AwaitAllApplied("remove");
     }

@@ -1,0 +1,45 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Collections;
+using Raft.Hosting;
+using Raft.Messages;
+
+namespace Raft.Benchmarks.Distance;
+
+/// <summary>An application with a dictionary, which it serves at the same routes as the host serves its keys.</summary>
+internal static class DictionaryApplication
+{
+    public static async Task<int> RunAsync()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.SetMinimumLevel(LogLevel.Warning);
+        builder.Services.AddRaft(static raft => raft.AddDictionary<string, byte[]>("files"));
+        var app = builder.Build();
+        app.MapGet("/status", static async ([FromKeyedServices("kv")] RaftClient client) =>
+            new { Leader = (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value });
+        app.MapPut("/kv/{key}", static async (string key, HttpRequest request, IReplicatedDictionary<string, byte[]> files) =>
+        {
+            var value = new byte[request.ContentLength ?? 0];
+            await request.Body.ReadExactlyAsync(value);
+            await files.SetAsync(key, value);
+        });
+        app.MapGet("/kv/{key}", static async (string key, string? consistency, IReplicatedDictionary<string, byte[]> files) =>
+        {
+            var entry = await (consistency is null ? files.GetAsync(key) : files.GetAsync(key, ReadConsistency.Follower));
+            return entry is null ? Results.NotFound() : Results.Bytes(entry.Value);
+        });
+        app.MapGet("/watch", static async (HttpContext context, IReplicatedDictionary<string, byte[]> files) =>
+        {
+            var now = (await files.GetAllAsync()).Version;
+            await context.Response.WriteAsync("started\n");
+            await foreach (var change in files.WatchAfterAsync(now, context.RequestAborted))
+            {
+                await context.Response.WriteAsync($"{Convert.ToBase64String(change.Value ?? [])}\n");
+            }
+        });
+        await app.RunAsync(builder.Configuration["Host:HttpUrl"]);
+        return 0;
+    }
+}
