@@ -13,7 +13,7 @@ internal sealed class Detour
     /// <summary>The address of the member that forwards; null while the client sends to the leader itself.</summary>
     public string? Member { get; private set; }
 
-    /// <summary>Returns whether a server is worth a request. During a detour, the leader must have responded through it.</summary>
+    /// <summary>Returns whether a server is worth a request. During a detour, the leader must respond through it.</summary>
     public bool Includes(string address) => Member is null || _serversWithLeader.Contains(address);
 
     /// <summary>Returns whether a server has not responded to a probe from before a given time.</summary>

@@ -79,7 +79,8 @@ internal sealed partial class RaftClientActor
         }
     }
 
-    private bool IsRouteOverdue(string member) => _routeProbes.TryGetValue(member, out var probe) && probe.SentAt <= OverdueBefore;
+    private bool IsRouteOverdue(string member) =>
+        _routeProbes.TryGetValue(member, out var probe) && probe.SentAt <= OverdueBefore;
 
     /// <summary>Probes the servers during a detour. The leader's own response ends it.</summary>
     private void CheckDetour()

@@ -70,11 +70,12 @@ public sealed class RoundTripTests
         var lagging = sites.Repeat(sites.At(follower), static () => DefaultRead, callers: 4, seconds: 2);
         isLagging = false;
         sites.Repeat(sites.At(follower), static () => DefaultRead, callers: 4, seconds: 10);
+        var caughtUp = sites.Repeat(sites.At(follower), static () => DefaultRead, callers: 4, seconds: 2);
 
         Assert.Equal(1L, Assert.IsType<ReadResult>(first.Response).Result);
         Assert.InRange(first.Time / RoundTrip, 2, 4.5);
         Assert.InRange(lagging.Average(static time => time / RoundTrip), 2, 2.2);
-        Assert.InRange(sites.Ask(sites.At(follower), DefaultRead).Time / RoundTrip, 1, 1.1);
+        Assert.InRange(caughtUp.Average(static time => time / RoundTrip), 1, 1.05);
     }
 
     [Fact]

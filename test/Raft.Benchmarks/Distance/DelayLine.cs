@@ -61,9 +61,10 @@ internal sealed class DelayLine
 
     private void Receive(SafeFileHandle device)
     {
+        using var input = new FileStream(device, FileAccess.Read, bufferSize: 0);
         var buffer = new byte[PacketBytes];
         var busyUntil = TimeSpan.Zero;
-        while (RandomAccess.Read(device, buffer, 0) is > 0 and var length)
+        while (input.Read(buffer) is > 0 and var length)
         {
             var (now, isVersion4) = (_clock.Elapsed, buffer[0] >> 4 == 4);
             if (isVersion4 && busyUntil - now < MaxQueueTime)
@@ -80,6 +81,7 @@ internal sealed class DelayLine
 
     private void Deliver(SafeFileHandle device)
     {
+        using var output = new FileStream(device, FileAccess.Write, bufferSize: 0);
         foreach (var (packet, due) in _inFlight.GetConsumingEnumerable())
         {
             // Thread.Sleep takes only whole milliseconds.
@@ -88,7 +90,7 @@ internal sealed class DelayLine
                 _ = usleep((uint)Math.Min(wait.TotalMicroseconds, 500_000));
             }
 
-            RandomAccess.Write(device, packet, 0);
+            output.Write(packet);
         }
     }
 

@@ -15,10 +15,14 @@ internal static class DictionaryApplication
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
+
+        // Only the size limits differ from the defaults, which would refuse the large values.
+        builder.Configuration["Raft:Admission:MaxCommandBytes"] = "1MiB";
         builder.Services.AddRaft(static raft => raft.AddDictionary<string, byte[]>("files"));
         var app = builder.Build();
-        app.MapGet("/status", static async ([FromKeyedServices("kv")] RaftClient client) =>
+        app.MapGet("/status", static async ([FromKeyedServices("collections")] RaftClient client) =>
             new { Leader = (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value });
+        app.MapPut("/quota", static (IReplicatedDictionary<string, byte[]> files) => files.SetQuotaAsync(2L << 30));
         app.MapPut("/kv/{key}", static async (string key, HttpRequest request, IReplicatedDictionary<string, byte[]> files) =>
         {
             var value = new byte[request.ContentLength ?? 0];

@@ -31,6 +31,11 @@ internal sealed class DistanceTrial(DistantGroup group, TimeSpan roundTrip) : ID
             _leader = await group.IsLeaderAsync(_http, server) ? server : _leader;
         }
 
+        if (group.NewQuota(_leader) is { } quota)
+        {
+            await SendAsync(quota);
+        }
+
         // This lets the runtime compile what follows.
         foreach (var server in new[] { _leader, Follower })
         {

@@ -12,6 +12,9 @@ internal abstract class DistantGroup(string directory) : ProcessGroup(directory,
     /// <summary>Whether a server that has lost its disk can return by itself.</summary>
     public virtual bool ReplacesDisks => true;
 
+    /// <summary>Creates the request that raises the quota; null if the default is enough.</summary>
+    public virtual HttpRequestMessage? NewQuota(int server) => null;
+
     public abstract HttpRequestMessage NewPut(int server, string key, byte[] value);
 
     public abstract HttpRequestMessage NewGet(int server, string key);

@@ -8,6 +8,8 @@ namespace Raft.Benchmarks.Distance;
 /// <param name="command">The executable and its arguments.</param>
 internal sealed class DistantRaftGroup(string directory, params string[] command) : DistantGroup(directory)
 {
+    public override HttpRequestMessage NewQuota(int server) => new(HttpMethod.Put, $"{UrlOf(server)}/quota?size=2GiB");
+
     public override HttpRequestMessage NewPut(int server, string key, byte[] value) =>
         new(HttpMethod.Put, $"{UrlOf(server)}/kv/{key}") { Content = new ByteArrayContent(value) };
 
@@ -26,7 +28,6 @@ internal sealed class DistantRaftGroup(string directory, params string[] command
         $"Host__HttpUrl={UrlOf(index)}",
         "Host__Insecure=http",
         "Raft__AutoInit=true",
-        "Raft__Group=kv",
         $"Raft__ServerId=n{index + 1}",
         $"Raft__Servers={string.Join(',', Ports.Select(static (port, i) => $"n{i + 1}@{DelayLine.Far}:{port}"))}",
         $"Raft__Listen={DelayLine.Near}:{Ports[index]}",
