@@ -8,6 +8,9 @@ internal interface IWatchRequest : INoSerializationVerificationNeeded
     /// <summary>The first revision to report, or 0 for changes from now on.</summary>
     long From { get; }
 
+    /// <summary>Whether the watch begins with the whole state, so that it can start over without leaving a gap.</summary>
+    bool CanStartOver => false;
+
     /// <summary>Returns a value that is equal for two requests if they watch the same keys.</summary>
     object GetScope();
 

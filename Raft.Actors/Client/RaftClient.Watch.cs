@@ -11,6 +11,10 @@ public sealed partial class RaftClient
     // A silent leader must not keep the poll from its successor for long.
     private static readonly TimeSpan LeaderPollMargin = TimeSpan.FromSeconds(0.5);
 
+    private SharedPolls? _polls;
+
+    private SharedPolls Polls => _polls ?? CreatePolls();
+
     /// <summary>
     /// Subscribes an actor to committed key changes, which are delivered in log order and without gaps, even if servers fail.
     /// </summary>
@@ -72,7 +76,12 @@ public sealed partial class RaftClient
             ChangesRead read;
             try
             {
-                read = await AskAsync<ChangesRead>(cursor.NextRequest(wait), cancellationToken).ConfigureAwait(false);
+                // The other polls get their response at once, or nearly so.
+                var isLongPoll = wait == Settings.WatchWait && cursor.Next > 0;
+                var response = isLongPoll
+                    ? Polls.ReadAsync(cursor, wait, cancellationToken)
+                    : AskAsync<ChangesRead>(cursor.NextRequest(wait), cancellationToken);
+                read = await response.ConfigureAwait(false);
             }
             catch (RaftRequestException exception)
             {
@@ -89,4 +98,7 @@ public sealed partial class RaftClient
             yield return read;
         }
     }
+
+    private SharedPolls CreatePolls() => LazyInitializer.EnsureInitialized(
+        ref _polls, () => new SharedPolls(Environment, poll => AskAsync<ChangesRead>(poll, CancellationToken.None)));
 }

@@ -62,9 +62,9 @@ public sealed record RaftClientSettings
     public TimeSpan WatchTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The maximum number of concurrent actor subscriptions (<see cref="RaftClient.Watch"/>). Default: 256.
+    /// The maximum number of concurrent watches of actors. Further ones are refused at once. Default: 16,384.
     /// </summary>
-    public int MaxWatches { get; init; } = 256;
+    public int MaxWatches { get; init; } = 16_384;
 
     /// <summary>
     /// The maximum number of requests that are in flight or queued in the client. Further requests fail with

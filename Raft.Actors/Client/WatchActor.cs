@@ -11,10 +11,11 @@ internal sealed record WatchStep(object? Message, long Next);
 /// </summary>
 internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : UntypedActor, IWithTimers, IDisposable
 {
-    private readonly CancellationTokenSource _stopped = new();
+    private CancellationTokenSource _reader = new();
     private long _nextUndelivered = watch.From;
     private bool _hasStarted;
     private bool _isAwaitingAck;
+    private bool _startsOverOnAck;
     private StepRead? _buffered;
 
     /// <inheritdoc />
@@ -32,27 +33,29 @@ internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : Untyp
         { Subscriber: IActorRefScope { IsLocal: false } } => $"{watch.Subscriber.Path} is in another process",
         { From: < 0 } => $"{watch.From} is not a valid log index",
         _ when activeWatches >= settings.MaxWatches =>
-            $"the client already has {settings.MaxWatches} watches ({nameof(settings.MaxWatches)})",
+            $"the client already has {settings.MaxWatches} watches ({nameof(settings.MaxWatches)}); raise that limit",
         _ => null,
     };
 
-    public void Dispose() => _stopped.Dispose();
+    public void Dispose() => _reader.Dispose();
 
     /// <inheritdoc />
     protected override void PreStart()
     {
         Context.Watch(watch.Subscriber);
-        _ = ReadAsync(Self, _stopped.Token);
+        _ = ReadAsync(Self, _reader.Token);
     }
 
     /// <inheritdoc />
-    protected override void PostStop() => _stopped.Cancel();
+    protected override void PostStop() => _reader.Cancel();
 
     /// <inheritdoc />
     protected override void OnReceive(object message)
     {
         switch (message)
         {
+            case StepRead { Reader.IsCancellationRequested: true } or ReadFailed { Reader.IsCancellationRequested: true }:
+                break;
             case StepRead { Step.Message: not null } read when _isAwaitingAck:
                 _buffered = read;
                 break;
@@ -63,13 +66,13 @@ internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : Untyp
                 OnContinue();
                 break;
             case Tick.AckTimeout:
-                End(WatchEnded.BySlowSubscriber(_nextUndelivered, client.Settings.WatchAckTimeout));
+                Interrupt(WatchEnded.BySlowSubscriber(_nextUndelivered, client.Settings.WatchAckTimeout));
                 break;
-            case Status.Failure { Cause: RaftRequestException failed }:
-                End(WatchEnded.ByFailure(_nextUndelivered, failed.Failure));
+            case ReadFailed { Cause: RaftRequestException failed }:
+                Interrupt(WatchEnded.ByFailure(_nextUndelivered, failed.Failure));
                 break;
-            case Status.Failure failure:
-                End(new WatchEnded(_nextUndelivered, WatchEnd.Refused, failure.Cause.Message));
+            case ReadFailed failure:
+                Interrupt(new WatchEnded(_nextUndelivered, WatchEnd.Refused, failure.Cause.Message));
                 break;
             case StopWatching or Terminated:
                 Context.Stop(Self);
@@ -89,13 +92,13 @@ internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : Untyp
             {
                 // Rows are decoded in the continuation, which must stay off the actor's thread.
                 var demand = client.Environment.NewResponse();
-                actor.Tell(new StepRead(step, demand), ActorRefs.NoSender);
+                actor.Tell(new StepRead(step, demand, stopped), ActorRefs.NoSender);
                 await demand.Task.WaitAsync(stopped).ConfigureAwait(false);
             }
         }
         catch (Exception failure) when (!stopped.IsCancellationRequested)
         {
-            actor.Tell(new Status.Failure(failure), ActorRefs.NoSender);
+            actor.Tell(new ReadFailed(failure, stopped), ActorRefs.NoSender);
         }
     }
 
@@ -103,7 +106,11 @@ internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : Untyp
     {
         _isAwaitingAck = false;
         Timers.Cancel(Tick.AckTimeout);
-        if (_buffered is { } buffered)
+        if (_startsOverOnAck)
+        {
+            StartOver();
+        }
+        else if (_buffered is { } buffered)
         {
             _buffered = null;
             Deliver(buffered);
@@ -129,13 +136,40 @@ internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : Untyp
         read.Demand.SetResult(read);
     }
 
-    private void End(WatchEnded end)
+    private void Interrupt(WatchEnded end)
     {
         watch.Subscriber.Tell(end, Self);
-        Context.Stop(Self);
+        if (!watch.CanStartOver || end.End == WatchEnd.Refused)
+        {
+            Context.Stop(Self);
+            return;
+        }
+
+        _reader.Cancel();
+        _buffered = null;
+        Timers.Cancel(Tick.AckTimeout);
+
+        // A subscriber that has not acknowledged its last message must get no other.
+        _startsOverOnAck = _isAwaitingAck;
+        if (!_isAwaitingAck)
+        {
+            StartOver();
+        }
     }
 
-    private sealed record StepRead(WatchStep Step, TaskCompletionSource<object> Demand) : INoSerializationVerificationNeeded;
+    private void StartOver()
+    {
+        _startsOverOnAck = false;
+        _hasStarted = false;
+        _reader.Dispose();
+        _reader = new CancellationTokenSource();
+        _ = ReadAsync(Self, _reader.Token);
+    }
+
+    private sealed record StepRead(WatchStep Step, TaskCompletionSource<object> Demand, CancellationToken Reader)
+        : INoSerializationVerificationNeeded;
+
+    private sealed record ReadFailed(Exception Cause, CancellationToken Reader) : INoSerializationVerificationNeeded;
 
     private enum Tick
     {

@@ -20,10 +20,16 @@ internal sealed class WatchCursor(
     /// <summary>The index of the next change to read.</summary>
     public long Next { get; private set; } = from;
 
+    /// <summary>Whether a server has rejected the current position, so that the others are being tried.</summary>
+    public bool IsRetrying => _refusals > 0;
+
     /// <summary>Creates the next request. The client's actor retries it on other servers until the timeout.</summary>
     /// <param name="wait">How long the server may wait for a change.</param>
     public ClientRequest NextRequest(TimeSpan wait) =>
         new(new ReadChanges(Next, prefix) { Wait = wait }, settings.WatchTimeout) { Poll = new(_polls++, Next, _source) };
+
+    /// <summary>Continues the rotation through the servers after a poll that may be another watch's.</summary>
+    public void ContinueAfter(WatchPoll poll) => _polls = poll.Number + 1;
 
     /// <summary>Advances past the changes in a response.</summary>
     public void Advance(ChangesRead read)

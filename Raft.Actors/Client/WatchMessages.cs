@@ -58,8 +58,8 @@ public sealed record KeysChanged(ImmutableArray<KeyChange> Changes, long Next);
 public sealed record ContinueWatch;
 
 /// <summary>
-/// The last message of a watch to its subscriber. It is not sent if the subscriber stops, sends <see cref="StopWatching"/>,
-/// or repeats its request.
+/// Notifies a subscriber that it gets no more changes. It is not sent if the subscriber stops, sends <see cref="StopWatching"/>,
+/// or repeats its request. Only a <c>FollowTable</c> then starts over by itself, unless it was refused.
 /// </summary>
 /// <param name="Next">The revision from which to resume watching. All earlier changes were delivered.</param>
 /// <param name="End">The reason why the watch ended.</param>

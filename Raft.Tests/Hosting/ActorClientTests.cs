@@ -171,6 +171,10 @@ public sealed class ActorClientTests(ITestOutputHelper output)
         Assert.Equal([new("tea", 2)], first.Rows.ToList());
         var ended = await ExpectMsgAsync<WatchEnded>();
         Assert.Equal((WatchEnd.TooSlow, first.Revision + 1), (ended.End, ended.Next));
+
+        LastSender.Tell(new ContinueWatch());
+        await ExpectMsgAsync<WatchStarted>();
+        Assert.Equal([new("tea", 5)], (await ExpectMsgAsync<TableUpdate<string, int>>()).Rows.ToList());
     }
 
     [Fact]

@@ -98,6 +98,12 @@ internal sealed class TableFollower<TKey, TRow>(IWatchSource source, string tabl
         var reads = source.PollAsync(start.Revision + 1, start.Source, watched.Prefix, wait: null, stop);
         await foreach (var read in reads.ConfigureAwait(false))
         {
+            // Thousands of followers share each response, and most are empty.
+            if (read.Changes.IsEmpty)
+            {
+                continue;
+            }
+
             var relevant = read.Changes.Where(change => range.Contains(change.Key.Span[watched.Prefix.Length..]));
             foreach (var command in relevant.GroupBy(static change => change.Index))
             {

@@ -61,9 +61,11 @@ public sealed record RowsChanged<TKey, TRow>(ImmutableArray<Change<TKey, TRow>> 
 /// <param name="Table">The name of the table's property in the state, or <c>State</c> if the state is the table.</param>
 /// <remarks>
 /// The subscriber receives <see cref="WatchStarted"/>, and then <see cref="TableUpdate{TKey, TRow}"/> messages. It must respond
-/// to each with <see cref="ContinueWatch"/>. If the watch cannot start or go on, the subscriber receives
-/// <see cref="WatchEnded"/>, and may follow the table again. A request of the same type with the same subscriber, table and range
-/// replaces the earlier watch.
+/// to each with <see cref="ContinueWatch"/>. A request of the same type with the same subscriber, table and range replaces the
+/// earlier watch.
+/// <para><see cref="WatchEnded"/> means that the rows are out of date. Unless the watch was <see cref="WatchEnd.Refused"/>, it
+/// starts over once the group responds and the last update is acknowledged: <see cref="WatchStarted"/> and all rows arrive
+/// again. <see cref="StopWatching"/> ends it for good.</para>
 /// </remarks>
 public sealed record FollowTable<TKey, TRow>(IActorRef Subscriber, string Table) : IWatchRequest
     where TKey : notnull
@@ -73,6 +75,8 @@ public sealed record FollowTable<TKey, TRow>(IActorRef Subscriber, string Table)
     public Func<RowRange<TKey, TKey, TRow>, RowRange<TKey, TKey, TRow>>? Range { get; init; }
 
     long IWatchRequest.From => 0;
+
+    bool IWatchRequest.CanStartOver => true;
 
     // A restarted actor passes a new delegate, so the keys that it selects are compared.
     object IWatchRequest.GetScope()
