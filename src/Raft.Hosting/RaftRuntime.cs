@@ -263,7 +263,16 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         lock (_stopGate)
         {
-            return _stop ??= StopOnceAsync(releasesLocks);
+            return _stop ??= StopOnceAsync(releasesLocks, isGraceful: true);
+        }
+    }
+
+    /// <summary>Stops like a process that is killed, without a leadership transfer or the release of locks. For tests.</summary>
+    internal Task KillAsync()
+    {
+        lock (_stopGate)
+        {
+            return _stop ??= StopOnceAsync(releasesLocks: false, isGraceful: false);
         }
     }
 
@@ -290,7 +299,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         Replaced = new ReplacedStates(ActorSystem, group.Name, Settings.BackupCodec, TimeProvider.System),
     };
 
-    private async Task StopOnceAsync(bool releasesLocks)
+    private async Task StopOnceAsync(bool releasesLocks, bool isGraceful)
     {
         try
         {
@@ -303,15 +312,22 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         {
             if (!Builder.UsesApplicationActorSystem)
             {
-                await TerminateAsync().ConfigureAwait(false);
+                await TerminateAsync(isGraceful).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task TerminateAsync()
+    private async Task TerminateAsync(bool isGraceful)
     {
-        // The host's shutdown timeout does not apply here, because each coordinated shutdown phase has its own timeout.
-        await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
+        if (isGraceful)
+        {
+            // The host's shutdown timeout does not apply here, because each coordinated shutdown phase has its own timeout.
+            await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
+        }
+        else
+        {
+            ((ExtendedActorSystem)ActorSystem).Guardian.Stop();
+        }
 
         // The last phase can time out, and the files are closed only when the system has terminated, so wait for that too.
         try

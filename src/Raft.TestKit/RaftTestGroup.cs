@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine.Verifying;
 using Raft.Collections;
+using Raft.Tables.Client;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Servers;
@@ -35,6 +36,8 @@ public sealed class RaftTestGroup
     /// <summary>The timeout of a call, in virtual time. A healthy group needs less than a tenth of it.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(60);
 
+    private static int _clientActors;
+
     private readonly SimulatedWorld _world;
     private readonly SimulatedGroup _group;
     private readonly TestRunner _runner;
@@ -42,7 +45,11 @@ public sealed class RaftTestGroup
     private readonly IdleTime _idle;
     private readonly RecordedOutbox _outbox;
     private readonly List<string> _warnings = [];
+    private readonly GroupFeeds _feeds = new();
     private string? _violation;
+
+    // The virtual time at which a call last found a leader.
+    private TimeSpan _ledAt;
 
     /// <summary>Creates a group with a <see cref="TypedStateMachine{TState}"/>, and starts its servers.</summary>
     /// <param name="servers">The number of servers, 1 to 9.</param>
@@ -77,17 +84,16 @@ public sealed class RaftTestGroup
         // Retain no log entries behind a snapshot, so that a lagging server always has to install a snapshot if one was taken
         // in the meantime.
         var snapshots = new SnapshotSettings { TrailingEntries = 0 };
-        var feeds = new Dictionary<SimulatedServer, ChangeFeed?>();
         var plan = new GroupPlan
         {
             Servers = servers,
             Snapshots = snapshots,
             StateDirectory = () => StateDirectory,
-            NewFeed = server => feeds[server] = isWatched ? new ChangeFeed(new WatchSettings().MaxBytes) : null,
+            NewFeed = server => isWatched ? _feeds.Create(server) : null,
             Outbox = _outbox.Target,
         };
         var serial = new SerialExecution(failure => _violation ??= failure.ToMessage(_factory()));
-        _group = new SimulatedGroup(_world, plan, server => serial.Attach(factory(feeds[server])));
+        _group = new SimulatedGroup(_world, plan, server => serial.Attach(factory(_feeds.Find(server))));
         _idle = new IdleTime(
             _runner, () => _group.HasConverged ? _group.Leader : null,
             request => _group.Ask(_group.Leader!, request, static _ => { }));
@@ -219,6 +225,27 @@ public sealed class RaftTestGroup
     public IRaftGroup Client() =>
         new TestClient((request, timeout) => TryAsk(() => _group.Leader, request, timeout), () => Time, _factory);
 
+    /// <summary>Starts a client's actor in a test's own actor system, for testing actors in virtual time.</summary>
+    /// <param name="system">The test's actor system. It needs no settings.</param>
+    /// <returns>An actor that accepts the same requests and watches as <see cref="RaftClient.Actor"/>.</returns>
+    /// <remarks>
+    /// Each request runs the group until it has its response, or its timeout has passed in virtual time. A watch that waits takes
+    /// no virtual time. Outbox handlers run only during the test's own calls, such as <see cref="Advance"/>.
+    /// </remarks>
+    public IActorRef ClientActor(ActorSystem system)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        var settings = new RaftClientSettings { Group = $"test-{Interlocked.Increment(ref _clientActors)}" };
+        if (_factory() is TypedStateMachine { Schema: { } schema })
+        {
+            LocalRelease.Of(system).DeclareForWatches(settings.Group, schema);
+        }
+
+        Func<IRaftRequest, TimeSpan, object> ask = AskForActor;
+        Func<IRaftRequest, object?> askForWatch = request => TryAskForWatch(request, settings.WatchTimeout);
+        return system.ActorOf(Props.Create(() => new VirtualClientActor(settings, ask, askForWatch)));
+    }
+
     /// <summary>Takes a snapshot on a server and compacts its log.</summary>
     /// <param name="server">The server's name.</param>
     /// <exception cref="RaftRequestException">No snapshot was taken. The message gives the reason.</exception>
@@ -249,7 +276,24 @@ public sealed class RaftTestGroup
     /// <summary>Reconnects an isolated server to the others.</summary>
     public void Reconnect(string server) => Disturb(() => _group.Reconnect(Find(server)));
 
-    /// <summary>Runs the group until every running, connected server has applied every command.</summary>
+    /// <summary>Cuts the link between two servers, in both directions. Both still reach the others.</summary>
+    /// <exception cref="ArgumentException">A name is unknown, or both are the same.</exception>
+    public void Cut(string server, string other)
+    {
+        CutOneWay(server, other);
+        CutOneWay(other, server);
+    }
+
+    /// <summary>Drops the messages from one server to another, but not those in the other direction.</summary>
+    /// <inheritdoc cref="Cut" path="/exception"/>
+    public void CutOneWay(string from, string to) => Disturb(() => _group.Cut(
+        Find(from),
+        from != to ? Find(to) : throw new ArgumentException($"'{from}' has no link to itself; name two servers", nameof(to))));
+
+    /// <summary>Restores all cut links, and reconnects all isolated servers.</summary>
+    public void Heal() => Disturb(_group.Heal);
+
+    /// <summary>Runs the group until every running server that is connected to the leader has applied every command.</summary>
     /// <exception cref="TimeoutException">The servers did not catch up within 60 seconds of virtual time.</exception>
     /// <exception cref="InvalidOperationException">
     /// The states of a <see cref="TypedStateMachine{TState}"/> then differ.
@@ -285,6 +329,27 @@ public sealed class RaftTestGroup
 
     private object AskLeader(IRaftRequest request) => Ask(() => _group.Leader, request);
 
+    // An outbox handler may wait for an actor that needs the client's actor, so that one must never wait for a handler.
+    private object AskForActor(IRaftRequest request, TimeSpan timeout) =>
+        TryAsk(() => _group.Leader, request, timeout, _runner.RunWithoutHandlers);
+
+    /// <summary>Responds to a watch's request. Returns null if only the test can bring the group back.</summary>
+    private object? TryAskForWatch(IRaftRequest request, TimeSpan timeout)
+    {
+        object? response = null;
+        RunLocked(() =>
+        {
+            var isDown = Time - _ledAt >= timeout;
+            response = request switch
+            {
+                ReadChanges { From: > 0 } when isDown => new DeadlineExceeded(RaftOutcome.NotDone, 1, _group.Describe()),
+                ReadChanges { From: > 0 } poll => _feeds.Read(poll),
+                _ => isDown ? null : AskForActor(request, timeout),
+            };
+        });
+        return response;
+    }
+
     private object Ask(Func<SimulatedServer?> selectServer, IRaftRequest request) =>
         TryAsk(selectServer, request, CallTimeout) switch
         {
@@ -297,14 +362,17 @@ public sealed class RaftTestGroup
     /// <param name="selectServer">Selects the server to send to, or returns null if none is available yet.</param>
     /// <param name="request">The request.</param>
     /// <param name="timeout">The total timeout, in virtual time.</param>
+    /// <param name="run">Runs the group; by default with its outbox handlers.</param>
     /// <returns>The response, or <see cref="DeadlineExceeded"/> if none arrived in time.</returns>
-    private object TryAsk(Func<SimulatedServer?> selectServer, IRaftRequest request, TimeSpan timeout)
+    private object TryAsk(
+        Func<SimulatedServer?> selectServer, IRaftRequest request, TimeSpan timeout, Action<TimeSpan, Func<bool>>? run = null)
     {
         var attempts = 0;
         var upgradedBy = Time + TimeSpan.FromSeconds(1);
         object? response = null;
         SimulatedServer? target = null;
-        RunLocked(() => _runner.RunFor(
+        run ??= _runner.RunFor;
+        RunLocked(() => run(
             timeout,
             () =>
             {
@@ -353,12 +421,16 @@ public sealed class RaftTestGroup
 
     private void RunLocked(Action action) => _runner.RunLocked(() =>
     {
+        NoteLeader();
         action();
+        NoteLeader();
         if (_violation is not null)
         {
             throw new StateMachineCheckException(_violation, cause: null);
         }
     });
+
+    private void NoteLeader() => _ledAt = _group.Leader is null ? _ledAt : Time;
 
     private void Log(Incarnation? incarnation, LogEvent entry)
     {

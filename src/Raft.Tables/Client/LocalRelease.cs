@@ -9,7 +9,7 @@ namespace Raft.Tables.Client;
 /// The tables that an actor system's own release declares, by group. Its clients then know which version of a row their types
 /// mean, and can convert older ones. A process that has only the contracts has none.
 /// </summary>
-internal sealed class LocalRelease(PayloadCodec codec) : IExtension
+internal sealed class LocalRelease(ActorSystem system) : IExtension
 {
     private readonly ConcurrentDictionary<string, StateSchema> _groups = new(StringComparer.Ordinal);
 
@@ -20,15 +20,19 @@ internal sealed class LocalRelease(PayloadCodec codec) : IExtension
         ? Of(known.Provider.Guardian.Underlying.System)._groups.GetValueOrDefault(group)
         : null;
 
+    /// <summary>Declares a group's tables for watches only, so that the actor system needs no settings of the library.</summary>
+    public void DeclareForWatches(string group, StateSchema schema) => _groups[group] = schema;
+
     public void Declare(string group, StateSchema schema)
     {
-        _groups[group] = schema;
+        DeclareForWatches(group, schema);
         var types = schema.Tables.Select(static table => table.Rows).Append(schema.Root).OfType<RowType>();
+        var codec = RaftSerialization.CodecOf(system);
         codec.DeclareRows(types.Select(rows => new RowVersion($"{rows.Owner} in {group}", rows.Type, rows.LatestVersion)));
     }
 
     private sealed class Provider : ExtensionIdProvider<LocalRelease>
     {
-        public override LocalRelease CreateExtension(ExtendedActorSystem system) => new(RaftSerialization.CodecOf(system));
+        public override LocalRelease CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }

@@ -55,6 +55,7 @@ internal sealed class SimulatedGroup
     private readonly PayloadCodec _codec;
     private readonly Configuration _configuration;
     private readonly HashSet<SimulatedServer> _isolated = [];
+    private readonly HashSet<(SimulatedServer From, SimulatedServer To)> _cuts = [];
     private readonly HashSet<SimulatedServer> _decommissioned = [];
     private readonly Dictionary<SimulatedServer, TransientReplicaFiles> _files = [];
     private long _requests;
@@ -88,8 +89,9 @@ internal sealed class SimulatedGroup
     public bool HasConverged => Leader?.Observe() is { InFlight: 0 } leader && leader.CommitIndex == leader.Log.LastIndex
         && Connected.All(server => server.Observe()?.LastApplied == leader.CommitIndex);
 
-    /// <summary>The servers that are running and not isolated.</summary>
-    public IEnumerable<SimulatedServer> Connected => Servers.Where(server => server.IsUp && !_isolated.Contains(server));
+    /// <summary>The servers that are running, and neither isolated nor cut off from the leader.</summary>
+    public IEnumerable<SimulatedServer> Connected =>
+        Servers.Where(server => server.IsUp && !_isolated.Contains(server) && !IsCutFromLeader(server));
 
     /// <summary>Starts a stopped server from the contents of its disk.</summary>
     public void Start(SimulatedServer server)
@@ -168,6 +170,27 @@ internal sealed class SimulatedGroup
         }
     }
 
+    /// <summary>Drops the messages from one server to another, until <see cref="Heal"/>.</summary>
+    public void Cut(SimulatedServer from, SimulatedServer to)
+    {
+        if (_cuts.Add((from, to)))
+        {
+            Network.Cut(from.Id, to.Id);
+        }
+    }
+
+    /// <summary>Restores all cut links, and reconnects all isolated servers.</summary>
+    public void Heal()
+    {
+        Servers.ForEach(Reconnect);
+        foreach (var (from, to) in _cuts)
+        {
+            Network.Heal(from.Id, to.Id);
+        }
+
+        _cuts.Clear();
+    }
+
     /// <summary>
     /// Sends a client request to a server. The callback is never invoked if the request or the response is lost.
     /// </summary>
@@ -179,6 +202,9 @@ internal sealed class SimulatedGroup
         ? $"{server.Id} is {state.Role} in term {state.Term}, has applied {state.LastApplied} of {state.Log.LastIndex} entries"
             + (_isolated.Contains(server) ? ", and is isolated" : string.Empty)
         : $"{server.Id} is {(server.IsUp ? "starting" : "down")}"));
+
+    private bool IsCutFromLeader(SimulatedServer server) =>
+        _cuts.Count > 0 && Leader is { } leader && (_cuts.Contains((leader, server)) || _cuts.Contains((server, leader)));
 
     private string CreateStateDirectory(SimulatedServer server) => _plan.StateDirectory() is { } root
         ? Directory.CreateDirectory(Path.Combine(root, server.Id.Value)).FullName

@@ -41,6 +41,9 @@ internal sealed class TestRunner(SimulatedWorld world)
         }
     }
 
+    /// <summary>Like <see cref="RunFor"/>, but leaves the outbox handlers to the next call of that.</summary>
+    public void RunWithoutHandlers(TimeSpan time, Func<bool> condition) => world.RunUntil(world.Elapsed + time, condition);
+
     /// <summary>Calls a handler after the current step. The task completes on the simulation's thread.</summary>
     public Task CallAsync(OutboxTarget target, OutboxDelivery delivery, CancellationToken cancellationToken)
     {
