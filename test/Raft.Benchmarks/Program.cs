@@ -26,6 +26,7 @@ try
 {
     return args switch
     {
+        ["compare", "check", .. var options] => await CompareCommand.CheckAsync(options),
         ["compare", .. var options] => await CompareCommand.RunAsync(options),
         ["cold-start", .. var options] => await ColdStartCommand.RunAsync(options),
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
@@ -67,6 +68,7 @@ try
         ["files-node"] => await DictionaryApplication.RunAsync(),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
+        ["client-node", var file, .. var contacts] => await ClientNode.RunAsync(file, contacts),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
         ["dotnext-node", .. var options] => await DotNextNode.RunAsync(options, sendsRecords: false),
         ["dotnext-records-node", .. var options] => await DotNextNode.RunAsync(options, sendsRecords: true),
@@ -79,6 +81,11 @@ catch (UsageException exception)
     Console.Error.WriteLine(exception.Message);
     return 2;
 }
+catch (RequestsFailedException exception)
+{
+    Console.Error.WriteLine(exception.Message);
+    return 1;
+}
 
 static int Usage()
 {
@@ -89,6 +96,7 @@ static int Usage()
           compare   warm sides take alternating turns: ratios with intervals, the cost per request, JSON and SVG files
                     [--sides client,actors,dotnext] [--workloads usual|curve|KEY,KEY] [--turns N] [--seconds S] [--warm-up S]
                     [--rounds N] [--hocon TEXT] [--output PATH]
+          compare check  runs each side for a second; exits with 1 if one completes no request [--sides KIND,KIND]
           cold-start  three new hosts: the time to the first write, the writes of the next seconds, and resident memory
                     [--hosts EXECUTABLE,EXECUTABLE] [--rounds N] [--seconds S]
           failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
@@ -129,7 +137,7 @@ static int Usage()
                     [--size 1GiB] [--value 4KiB]
           entities  persistent actors on three RaftAkka servers versus Akka.Persistence.Sql with PostgreSQL: writes by 1, 64
                     and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
-                    [--beside leader|follower] [--hocon TEXT] [--against EXECUTABLE of another build]
+                    [--beside leader|follower] [--payload bytes|json] [--hocon TEXT] [--against EXECUTABLE of another build]
           millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;
                     needs 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
           orders    payments on tables versus PostgreSQL with two standbys; memory, snapshot, check and restart; an SVG file

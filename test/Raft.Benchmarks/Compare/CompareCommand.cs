@@ -22,8 +22,28 @@ internal sealed class CompareCommand(CommandOptions options, Side[] sides)
         var options = new CommandOptions(
             "compare", arguments, "sides", "workloads", "turns", "seconds", "warm-up", "rounds", "hocon", "directory", "output");
         using var catalog = new SideCatalog(options.Text("hocon", string.Empty));
-        await new CompareCommand(options, [.. options.Text("sides", "client,actors,dotnext").Split(',').Select(catalog.Parse)])
-            .RunAsync();
+        await new CompareCommand(options, catalog.ParseAll(options.Text("sides", "client,actors,dotnext"))).RunAsync();
+        return 0;
+    }
+
+    /// <summary>Runs each side for a moment, so that a test notices one that no longer works.</summary>
+    public static async Task<int> CheckAsync(string[] arguments)
+    {
+        var options = new CommandOptions("compare check", arguments, "sides", "directory");
+        using var catalog = new SideCatalog(string.Empty);
+        var workload = ComparedWorkload.Choose("1")[0];
+        var sides = catalog.ParseAll(options.Text("sides", string.Join(',', SideCatalog.Kinds)));
+        foreach (var sharing in sides.GroupBy(static side => side.SharedGroup ?? side.Name))
+        {
+            using var group = sharing.First().NewGroup(options.Directory("compare"));
+            group.StartAll();
+            foreach (var side in sharing)
+            {
+                await side.WarmUpAsync(group, workload, seconds: 1);
+                Console.WriteLine($"{side.Name} works");
+            }
+        }
+
         return 0;
     }
 
@@ -50,9 +70,18 @@ internal sealed class CompareCommand(CommandOptions options, Side[] sides)
         {
             foreach (var (position, side) in sides.Index())
             {
-                groups.Add(side.NewGroup($"{options.Directory("compare")}-{position}"));
-                groups[^1].StartAll();
-                await side.RunAsync(groups[^1], _workloads[0], _warmUp);
+                var first = Array.FindIndex(sides, other => other.SharedGroup == side.SharedGroup);
+                if (side.SharedGroup is not null && first < position)
+                {
+                    groups.Add(groups[first]);
+                }
+                else
+                {
+                    groups.Add(side.NewGroup($"{options.Directory("compare")}-{position}"));
+                    groups[^1].StartAll();
+                }
+
+                await side.WarmUpAsync(groups[^1], _workloads[0], _warmUp);
             }
 
             foreach (var workload in _workloads)
@@ -71,7 +100,7 @@ internal sealed class CompareCommand(CommandOptions options, Side[] sides)
     {
         foreach (var (side, group) in sides.Zip(groups))
         {
-            await side.RunAsync(group, workload, WarmUpSecondsPerWorkload);
+            await side.WarmUpAsync(group, workload, WarmUpSecondsPerWorkload);
         }
 
         for (var turn = firstTurn; turn < firstTurn + _turns; turn++)

@@ -6,8 +6,8 @@ internal static class ComparisonTable
     public static void Write(Comparison comparison, ComparedWorkload[] workloads, TextWriter output)
     {
         output.WriteLine(
-            $"\n| Workload | Side | ops/s | {comparison.Sides[0]} : side | p50, p99 ms | CPU µs | Switches | Flushes | Bytes "
-                + "| Failed |\n|---|---|---|---|---|---|---|---|---|---|");
+            $"\n| Workload | Side | ops/s | {comparison.Sides[0]} : side | p50, p99 ms | CPU µs | Switches | Flushes "
+                + "| Bytes |\n|---|---|---|---|---|---|---|---|---|");
         foreach (var workload in workloads)
         {
             foreach (var (side, name) in comparison.Sides.Index())
@@ -21,8 +21,7 @@ internal static class ComparisonTable
                         + $"| {Median(static turn => turn.Cost.CpuMicroseconds):0.0} "
                         + $"| {Median(static turn => turn.Cost.ContextSwitches):0.00} "
                         + $"| {Median(static turn => turn.Cost.DiskFlushes):0.000} "
-                        + $"| {Median(static turn => turn.Cost.AllocatedBytes):N0} "
-                        + $"| {comparison.TurnsOf(side, workload).Sum(static turn => turn.Result.Failures)} |");
+                        + $"| {Median(static turn => turn.Cost.AllocatedBytes):N0} |");
             }
         }
 

@@ -13,6 +13,8 @@ internal sealed class SideCatalog(string hocon) : IDisposable
         standard-akka: client with hocon/standard-akka.conf
         records: RaftClient sends records to a typed state machine; dotnext-records: DotNext with the same JSON
         actors: actors that send to the node; json, hyperion: the same with records as commands
+        tell, tell-apply: actors send records to a client's actor, in a plain Apply or by TellApply; in JSON and in the
+          leader's process, unless the name goes on with -hyperion, and then with -follower or -client-only; tells: all twelve
         group: one group of AddRaft
         archived: group, with its log archived to a folder
         slow-group: group, with 5 ms per fsync (needs cc)
@@ -21,7 +23,26 @@ internal sealed class SideCatalog(string hocon) : IDisposable
 
     private const int Servers = 3;
 
+    private static readonly string[] OtherKinds =
+    [
+        "client", "follower", "tls", "sqlite", "standard-akka", "five", "records", "actors", "json", "hyperion", "group",
+        "slow-group", "archived", "dotnext", "dotnext-records", "kommander",
+    ];
+
+    private static readonly Dictionary<string, (string Load, string Format, ClientPlacement Placement)> Tells = (
+        from format in (string[])["json", "hyperion"]
+        from placement in Enum.GetValues<ClientPlacement>()
+        from load in (string[])[BookingActors.ByTell, BookingActors.ByTellApply]
+        select KeyValuePair.Create(NameOf(load, format, placement), (load, format, placement))).ToDictionary();
+
     private readonly Lazy<SlowSync> _slowDisk = new();
+
+    public static IEnumerable<string> Kinds => OtherKinds.Concat(Tells.Keys);
+
+    /// <summary>Parses a comma-separated list of sides.</summary>
+    /// <exception cref="UsageException">A kind is unknown.</exception>
+    public Side[] ParseAll(string list) =>
+        [.. list.Split(',').SelectMany(static text => text == "tells" ? [.. Tells.Keys] : new[] { text }).Select(Parse)];
 
     /// <exception cref="UsageException">The kind is unknown.</exception>
     public Side Parse(string text)
@@ -30,6 +51,8 @@ internal sealed class SideCatalog(string hocon) : IDisposable
         var name = executable is null ? kind : $"{kind}@{Path.GetFileName(executable)}";
         return kind switch
         {
+            // A kind must be listed, so that the check of all sides runs it.
+            _ when !Kinds.Contains(kind) => throw new UsageException($"--sides {text}: use some of these\n{Usage}"),
             "client" => Client(string.Empty),
             "follower" => Client(string.Empty) with { Placement = ClientPlacement.Follower },
             "tls" => new(name, directory => new NodeGroup(directory, Servers, hocon, executable, hasTls: true))
@@ -47,8 +70,20 @@ internal sealed class SideCatalog(string hocon) : IDisposable
             "dotnext-records" => new(name, static directory =>
                 new DotNextGroup(directory, Servers, DotNextGroup.DefaultTimeouts) { SendsRecords = true }),
             "kommander" => new("Kommander", static directory => new KommanderGroup(directory, Servers)),
-            _ => throw new UsageException($"--sides {text}: use some of these\n{Usage}"),
+            _ => Tell(),
         };
+
+        Side Tell()
+        {
+            var (load, format, placement) = Tells[kind];
+            var settings = $"{Booking.TypedSettingsFor(format)}\n{hocon}";
+            return new(name, directory => new NodeGroup(directory, Servers, settings, executable, hasClient: true))
+            {
+                Load = load,
+                Placement = placement,
+                SharedGroup = $"{format}@{executable}",
+            };
+        }
 
         Side Client(string settings, int servers = Servers) =>
             Side.Ours(name, servers, $"{settings}\n{hocon}", executable) with { Load = Side.ByCalls };
@@ -74,4 +109,12 @@ internal sealed class SideCatalog(string hocon) : IDisposable
             _slowDisk.Value.Dispose();
         }
     }
+
+    private static string NameOf(string load, string format, ClientPlacement placement) =>
+        load + (format == "json" ? string.Empty : $"-{format}") + placement switch
+        {
+            ClientPlacement.Leader => string.Empty,
+            ClientPlacement.Follower => "-follower",
+            _ => "-client-only",
+        };
 }

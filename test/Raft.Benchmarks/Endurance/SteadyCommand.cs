@@ -25,14 +25,15 @@ internal static class SteadyCommand
             Side.Ours("ours", Servers, $"raft.storage.provider = {line.Text("journal", "files")}"),
             Side.DotNext(Servers),
         ];
+        var failures = 0L;
         foreach (var side in sides.Where(side => side.Name.Contains(line.Text("only", ""), StringComparison.OrdinalIgnoreCase)))
         {
             Console.WriteLine(
                 $"{side.Name}: {Clients} clients for {minutes} minutes alongside {hogs} busy-spinning threads");
-            await RunAsync(side, line.Directory("steady"), minutes, hogs);
+            failures += await RunAsync(side, line.Directory("steady"), minutes, hogs);
         }
 
-        return 0;
+        return failures == 0 ? 0 : 1;
     }
 
     /// <summary>The entry point of the child process that saturates the cores until its standard input is closed.</summary>
@@ -54,7 +55,7 @@ internal static class SteadyCommand
         return 0;
     }
 
-    private static async Task RunAsync(Side side, string directory, long minutes, int hogs)
+    private static async Task<long> RunAsync(Side side, string directory, long minutes, int hogs)
     {
         using var group = side.NewGroup(directory);
         group.StartAll();
@@ -62,15 +63,20 @@ internal static class SteadyCommand
         await leader.AskAsync($"mixed {Clients} {Bytes} 0 0 5");
         var firstTerm = (await leader.StatusAsync()).Term;
         using var hog = new NodeProcess([ProcessGroup.BenchmarkExecutable, "hog", hogs.ToString(CultureInfo.InvariantCulture)]);
+        var failures = 0L;
         for (var slice = 1; slice <= minutes * 60 / SliceSeconds; slice++)
         {
             leader = await group.LeaderAsync();
-            var result = WorkloadResult.Decode(await leader.AskAsync($"mixed {Clients} {Bytes} 0 0 {SliceSeconds}"));
+            var result = WorkloadResult.DecodeWithFailures(
+                await leader.AskAsync($"mixed {Clients} {Bytes} 0 0 {SliceSeconds}"));
             var term = (await (await group.LeaderAsync()).StatusAsync()).Term;
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{DateTime.Now:HH:mm:ss} {slice * SliceSeconds} s: {result.OperationsPerSecond:0}/s, p50 {result.P50:0.00} "
                     + $"ms, p99 {result.P99:0.00} ms, {result.Failures} failed, {term - firstTerm} new terms"));
+            failures += result.Failures;
         }
+
+        return failures;
     }
 }

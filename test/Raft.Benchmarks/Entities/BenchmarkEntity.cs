@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Persistence;
+using Raft.Benchmarks.Load;
 
 namespace Raft.Benchmarks.Entities;
 
@@ -12,17 +13,21 @@ internal sealed record WriteEvents(long Count, CancellationToken Stop);
 /// <summary>Requests the number of events that the entity has recovered.</summary>
 internal sealed record CountRecovered;
 
-/// <summary>A persistent actor that writes 256-byte events. The same actor is used with every journal.</summary>
+/// <summary>A persistent actor that writes 256-byte events, or records. The same actor is used with every journal.</summary>
 internal sealed class BenchmarkEntity(string id) : UntypedPersistentActor
 {
+    /// <summary>Whether the events are records, which Akka's default serializer writes as JSON.</summary>
+    public const string JsonSetting = "benchmark.json-events";
+
     public static readonly byte[] Payload = [.. Enumerable.Range(0, 256).Select(static number => (byte)number)];
 
     private readonly List<double> _milliseconds = [];
+    private readonly object _event = Context.System.Settings.Config.GetBoolean(JsonSetting) ? Booking.Sample : Payload;
     private long _recovered;
 
     public override string PersistenceId => id;
 
-    protected override void OnRecover(object message) => _recovered += message is byte[] { Length: 256 } ? 1 : 0;
+    protected override void OnRecover(object message) => _recovered += message is byte[] { Length: 256 } or Booking ? 1 : 0;
 
     protected override void OnCommand(object message)
     {
@@ -30,7 +35,7 @@ internal sealed class BenchmarkEntity(string id) : UntypedPersistentActor
         {
             case WriteEvents write when _milliseconds.Count < write.Count && !write.Stop.IsCancellationRequested:
                 var startedAt = Stopwatch.GetTimestamp();
-                Persist(Payload, _ =>
+                Persist(_event, _ =>
                 {
                     _milliseconds.Add(Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds);
                     Self.Tell(write, Sender);

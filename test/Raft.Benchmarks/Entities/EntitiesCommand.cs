@@ -17,7 +17,7 @@ internal static class EntitiesCommand
     {
         var options = new CommandOptions(
             "entities", arguments,
-            "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon", "against");
+            "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon", "against", "payload");
         var seconds = options.Number("seconds", 1);
         var (maxEntities, events) = (options.Number("entities", 1000), options.Number("events", 100));
         var (directory, beside) = (options.Directory("entities"), options.Text("beside", "leader"));
@@ -26,12 +26,18 @@ internal static class EntitiesCommand
             throw new UsageException($"--beside {beside}: use leader or follower");
         }
 
-        var (hocon, against) = (options.Text("hocon", string.Empty), options.Text("against", Postgres));
+        var payload = options.Text("payload", "bytes") switch
+        {
+            "bytes" => string.Empty,
+            "json" => $"{BenchmarkEntity.JsonSetting} = on",
+            var other => throw new UsageException($"--payload {other}: use bytes or json"),
+        };
+        var (hocon, against) = ($"{payload}\n{options.Text("hocon", string.Empty)}", options.Text("against", Postgres));
         using var ours = new EntityProcesses(directory, hocon);
         using var postgres = against == Postgres ? new PostgresServer(Path.Combine(directory, "postgres")) : null;
         using var baseline = postgres is null
             ? new EntityProcesses($"{directory}-other", hocon, executable: against)
-            : new EntityProcesses($"{directory}-sql", string.Empty, postgres.ConnectionString);
+            : new EntityProcesses($"{directory}-sql", payload, postgres.ConnectionString);
         var leaders = new Dictionary<EntityProcesses, NodeProcess>();
         Journal[] sides =
         [
@@ -48,7 +54,8 @@ internal static class EntitiesCommand
         }
 
         var rounds = options.Number("rounds", 9);
-        Console.WriteLine($"Events of 256 B; our entities run in the {beside}'s process. Medians of {rounds} rounds.\n");
+        var size = payload.Length == 0 ? "of 256 B" : "in JSON";
+        Console.WriteLine($"Events {size}; our entities run in the {beside}'s process. Medians of {rounds} rounds.\n");
         Console.WriteLine($"| | ours | {Path.GetFileName(against)} | ours : theirs |\n|---|---|---|---|");
         foreach (var count in new[] { 1, 64, maxEntities }.Distinct())
         {

@@ -60,7 +60,7 @@ internal static class FloodCommand
             $"longest time a follower had no contact with the leader: {gapDuringFlood:0} ms during the flood, "
                 + $"{gapBeforeFlood:0} ms before it (heartbeats are 100 ms apart)");
         Print($"afterwards it is {after.Role} in term {after.Term} ({before.Role} in term {before.Term} before)");
-        var health = WorkloadResult.Decode(await leader.AskAsync("run 64 256 3"));
+        var health = WorkloadResult.DecodeWithFailures(await leader.AskAsync("run 64 256 3"));
         Print($"64 clients then: {health.OperationsPerSecond:0} commands/s, p50 {health.P50:0.0} ms, {health.Failures} failed");
         return result.Others == 0 && health.Failures == 0 && after.Term == before.Term ? 0 : 1;
     }

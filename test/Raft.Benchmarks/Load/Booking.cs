@@ -12,7 +12,9 @@ internal sealed record Booking(Guid Id, string Account, DateTime At, decimal Amo
         null,
         [new Position("nail", 200, 0.05m), new Position("hammer", 1, 9.85m)]);
 
-    public static string TypedSettings => $"{SettingsFor("json")}\nbenchmark.state-machine = typed";
+    public static string TypedSettings => TypedSettingsFor("json");
+
+    public static string TypedSettingsFor(string format) => $"{SettingsFor(format)}\nbenchmark.state-machine = typed";
 
     /// <summary>Returns the settings with which a server's clients send bookings in an object format.</summary>
     public static string SettingsFor(string format) => $"""

@@ -13,20 +13,18 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
     /// </summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
-    private readonly IActorRef _raft;
-    private readonly Func<IRaftRequest> _next;
+    private readonly Action<IActorRef> _send;
     private readonly long _measureFrom;
     private readonly Task _until;
     private readonly TaskCompletionSource<ClientResult> _finished;
     private readonly List<double> _latencies = [];
     private long _failures;
+    private object? _firstFailure;
     private long _sentAt;
 
-    public ClosedLoopClient(
-        IActorRef raft, Func<IRaftRequest> next, long measureFrom, Task until, TaskCompletionSource<ClientResult> finished)
+    public ClosedLoopClient(Action<IActorRef> send, long measureFrom, Task until, TaskCompletionSource<ClientResult> finished)
     {
-        _raft = raft;
-        _next = next;
+        _send = send;
         _measureFrom = measureFrom;
         _until = until;
         _finished = finished;
@@ -34,15 +32,44 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    /// <summary>Runs some clients until a task completes, and measures their requests after the warm-up.</summary>
+    /// <param name="system">The clients' actor system.</param>
+    /// <param name="clients">The number of clients.</param>
+    /// <param name="sendOf">Returns how a client sends its next request, whose response goes to the given actor.</param>
+    /// <param name="until">Ends the run.</param>
+    /// <param name="warmUpSeconds">The time that is not measured.</param>
+    public static async Task<WorkloadResult> RunAsync(
+        ActorSystem system, int clients, Func<int, Action<IActorRef>> sendOf, Task until, double warmUpSeconds)
+    {
+        var measureFrom = Stopwatch.GetTimestamp() + (long)(warmUpSeconds * Stopwatch.Frequency);
+        var results = await Task.WhenAll(Enumerable.Range(0, clients).Select(client =>
+        {
+            var finished = new TaskCompletionSource<ClientResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var send = sendOf(client);
+            system.ActorOf(Props.Create(() => new ClosedLoopClient(send, measureFrom, until, finished)));
+            return finished.Task;
+        }));
+        if (results.Select(static result => result.FirstFailure).OfType<object>().FirstOrDefault() is { } failure)
+        {
+            await Console.Error.WriteLineAsync($"A request failed: {failure}");
+        }
+
+        return WorkloadResult.Of(
+            results.SelectMany(static result => result.Latencies),
+            results.Sum(static result => result.Failures),
+            Stopwatch.GetElapsedTime(measureFrom).TotalSeconds);
+    }
+
     protected override void PreStart() => Send();
 
     protected override void OnReceive(object message)
     {
         var now = Stopwatch.GetTimestamp();
-        var isFailed = message is not (Applied or ReadResult or Tick.RetryDue);
+        var isFailed = message is not (Applied or Applied<Akka.Done> or ReadResult or Tick.RetryDue);
         if (isFailed)
         {
             _failures++;
+            _firstFailure ??= message;
         }
         else if (message is not Tick.RetryDue && _sentAt >= _measureFrom)
         {
@@ -51,7 +78,7 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
 
         if (_until.IsCompleted)
         {
-            _finished.SetResult(new ClientResult(_latencies, _failures));
+            _finished.SetResult(new ClientResult(_latencies, _failures, _firstFailure));
             Context.Stop(Self);
             return;
         }
@@ -67,9 +94,8 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
 
     private void Send()
     {
-        var request = _next();
         _sentAt = Stopwatch.GetTimestamp();
-        _raft.Tell(request, Self);
+        _send(Self);
     }
 
     private enum Tick
@@ -79,4 +105,4 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
 }
 
 /// <summary>One client's measurements.</summary>
-internal sealed record ClientResult(List<double> Latencies, long Failures);
+internal sealed record ClientResult(List<double> Latencies, long Failures, object? FirstFailure = null);

@@ -27,7 +27,15 @@ internal sealed record WorkloadResult(
         string.Create(
             CultureInfo.InvariantCulture, $"{Operations} {Failures} {Seconds:R} {P50:R} {P90:R} {P99:R} {P999:R} {Max:R}");
 
-    public static WorkloadResult Decode(string text)
+    /// <exception cref="RequestsFailedException">A request has failed, so the figures would mislead.</exception>
+    public static WorkloadResult Decode(string text) => DecodeWithFailures(text).RequireSuccess("the workload");
+
+    /// <exception cref="RequestsFailedException">A request has failed.</exception>
+    public WorkloadResult RequireSuccess(string name) => Failures == 0
+        ? this
+        : throw new RequestsFailedException($"{name}: {Failures} requests failed, and {Operations} succeeded");
+
+    public static WorkloadResult DecodeWithFailures(string text)
     {
         var parts = text.Split(' ');
         double At(int index) => double.Parse(parts[index], CultureInfo.InvariantCulture);
@@ -36,3 +44,6 @@ internal sealed record WorkloadResult(
             At(3), At(4), At(5), At(6), At(7));
     }
 }
+
+/// <summary>The exception that ends a benchmark in which a request has failed.</summary>
+internal sealed class RequestsFailedException(string message) : Exception(message);

@@ -103,6 +103,8 @@ internal sealed class BenchmarkNode
                 TimeSpan.FromSeconds(Parse(warmUp) + Parse(seconds))), Parse(warmUp)),
         ["calls", var clients, var bytes, var reads, var warmUp, var seconds] =>
             (await CallAsync(Parse(clients), Parse(bytes), Parse(reads), Parse(warmUp), Parse(seconds))).Encode(),
+        [var way and (BookingActors.ByTell or BookingActors.ByTellApply), var clients, _, _, _, var seconds] =>
+            (await BookingActors.RunAsync(_system, Client.Actor, way, Parse(clients), Parse(seconds))).Encode(),
         ["led-groups"] => await CountLedGroupsAsync(),
         [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
         ["probe"] => _probe.Start(),
@@ -216,21 +218,17 @@ internal sealed class BenchmarkNode
     private async Task<string> LoadAsync(
         int clients, Func<int, Func<IRaftRequest>> requests, Task until, double warmUpSeconds = WarmUpSeconds)
     {
-        var measureFrom = Stopwatch.GetTimestamp() + (long)(warmUpSeconds * Stopwatch.Frequency);
+        // Bytes go directly to the node actor, which saves a hop. Objects must pass its supervisor, which serializes them.
+        var target = _sendsObjects
+            ? _raft
+            : await _system.ActorSelection(_raft.Path / RaftSupervisor.NodeName).ResolveOne(TimeSpan.FromSeconds(5));
+        return (await ClosedLoopClient.RunAsync(_system, clients, SendOf, until, warmUpSeconds)).Encode();
 
-        // In-process clients send directly to the node actor, which saves the hop through its supervisor.
-        var node = await _system.ActorSelection(_raft.Path / RaftSupervisor.NodeName).ResolveOne(TimeSpan.FromSeconds(5));
-        var results = await Task.WhenAll(Enumerable.Range(0, clients).Select(client =>
+        Action<IActorRef> SendOf(int client)
         {
-            var finished = new TaskCompletionSource<ClientResult>(TaskCreationOptions.RunContinuationsAsynchronously);
             var next = requests(client);
-            _system.ActorOf(Props.Create(() => new ClosedLoopClient(node, next, measureFrom, until, finished)));
-            return finished.Task;
-        }));
-        return WorkloadResult.Of(
-            results.SelectMany(static result => result.Latencies),
-            results.Sum(static result => result.Failures),
-            Stopwatch.GetElapsedTime(measureFrom).TotalSeconds).Encode();
+            return self => target.Tell(next(), self);
+        }
     }
 
     /// <summary>Generates an application's load: tasks that await calls to a <see cref="RaftClient"/>.</summary>

@@ -4,6 +4,7 @@ namespace Raft.Benchmarks.Processes;
 internal sealed class NodeGroup : ProcessGroup
 {
     private readonly string _executable;
+    private readonly string[] _addresses;
     private readonly string[] _files;
 
     /// <summary>Writes the servers' configuration files, without starting any server.</summary>
@@ -12,14 +13,15 @@ internal sealed class NodeGroup : ProcessGroup
     /// <param name="hocon">Additional settings for every server.</param>
     /// <param name="executable">The benchmark executable that runs the servers, or null for the current one.</param>
     /// <param name="hasTls">Whether the servers use mutual TLS.</param>
-    public NodeGroup(string directory, int servers, string hocon, string? executable = null, bool hasTls = false)
-        : base(directory, servers)
+    /// <param name="hasClient">Whether a client-only process follows the servers.</param>
+    public NodeGroup(
+        string directory, int servers, string hocon, string? executable = null, bool hasTls = false, bool hasClient = false)
+        : base(directory, hasClient ? servers + 1 : servers)
     {
         _executable = executable ?? BenchmarkExecutable;
         var scheme = hasTls ? "akka.ssl.tcp" : "akka.tcp";
-        var list = string.Join(
-            ", ",
-            Ports.Select((port, i) => $$"""{ id = n{{i + 1}}, address = "{{scheme}}://raft@127.0.0.1:{{port}}" }"""));
+        _addresses = [.. Ports.Take(servers).Select(port => $"{scheme}://raft@127.0.0.1:{port}")];
+        var list = string.Join(", ", _addresses.Select((address, i) => $$"""{ id = n{{i + 1}}, address = "{{address}}" }"""));
         _files = [.. Ports.Select((port, i) =>
         {
             var nodeDirectory = Directory.CreateDirectory(DirectoryOf(i)).FullName;
@@ -52,5 +54,7 @@ internal sealed class NodeGroup : ProcessGroup
         .EnumerateFiles($"{prefix}*", SearchOption.AllDirectories)
         .Sum(static file => file.Exists ? file.Length : 0);
 
-    protected override string[] CommandOf(int index) => [_executable, "node", _files[index]];
+    protected override string[] CommandOf(int index) => index < _addresses.Length
+        ? [_executable, "node", _files[index]]
+        : [_executable, "client-node", _files[index], .. _addresses];
 }
