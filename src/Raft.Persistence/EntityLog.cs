@@ -15,7 +15,7 @@ namespace Raft.Persistence;
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
 internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IOperatorRule, IContractSource,
-    ICommandDescriber, IBuiltInStateMachine
+    ICommandDescriber, IBuiltInStateMachine, ITrialState
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
@@ -104,6 +104,8 @@ internal sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskR
 
     string? ICommandDescriber.Describe(ReadOnlyMemory<byte> command) =>
         Decode(command, EntityCodec.DecodeCommand, out _) is { } decoded ? EntityViews.Describe(decoded) : null;
+
+    void ITrialState.MarkAsTrial() => (_store as SqliteEventStore)?.StopCheckpoints();
 
     bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command) => EntityCodec.IsStartOfImport(command);
 

@@ -107,6 +107,7 @@ internal sealed class TrialRestore : IStateMachineRestore
             throw new InvalidOperationException("Open returned a bookmark for an empty directory, so it uses files elsewhere");
         }
 
+        (_machine as ITrialState)?.MarkAsTrial();
         _machine.Commit(_bookmark);
         _restore = _replica.Guard.Wrap(_machine.BeginRestore());
     }

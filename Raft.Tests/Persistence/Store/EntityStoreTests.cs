@@ -27,6 +27,20 @@ public sealed class EntityStoreTests
         Assert.Equal(new StartFound(2000, 5), replica.Ask<StartFound>(new FindStart("t", 15, long.MaxValue)));
     }
 
+    [Fact]
+    public void Trial_of_a_restore_never_copies_its_write_ahead_log()
+    {
+        using var replica = new Replica(new StoreLimits { WriteAheadLog = 1024 });
+        var emptyBytes = new FileInfo(replica.File).Length;
+
+        ((ITrialState)replica.Log).MarkAsTrial();
+        replica.Apply(Append("a", 0, 100, bytes: 4096));
+        replica.Commit();
+        replica.Log.Dispose();
+
+        Assert.Equal(emptyBytes, new FileInfo(replica.File).Length);
+    }
+
     [Theory]
     [InlineData(2000, long.MaxValue)]
     [InlineData(long.MaxValue, 5000)]

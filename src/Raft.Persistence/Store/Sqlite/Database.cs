@@ -9,6 +9,9 @@ namespace Raft.Persistence.Store.Sqlite;
 /// </summary>
 internal sealed class Database : IDisposable
 {
+    // SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE
+    private const int NoCheckpointOnClose = 1006;
+
     private readonly Dictionary<string, Statement> _statements = new(ReferenceEqualityComparer.Instance);
     private readonly sqlite3 _handle;
 
@@ -87,6 +90,9 @@ internal sealed class Database : IDisposable
         this["COMMIT"].Run();
         ChecksumVfs.SetFirstNewPage(_handle, 0);
     }
+
+    /// <summary>Keeps this connection from copying the WAL into the database if it is the last one to be closed.</summary>
+    public void SkipCheckpointOnClose() => Check(raw.sqlite3_db_config(_handle, NoCheckpointOnClose, 1, out _));
 
     public void SetBusyTimeout(TimeSpan timeout) => Check(raw.sqlite3_busy_timeout(_handle, (int)timeout.TotalMilliseconds));
 

@@ -102,6 +102,13 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         _wal.CheckpointIfNeeded();
     }
 
+    /// <summary>Leaves all commits in the WAL, because the files are about to be deleted.</summary>
+    public void StopCheckpoints()
+    {
+        _wal.StopCheckpoints();
+        _rows.Database.SkipCheckpointOnClose();
+    }
+
     public void Sync() => _wal.Sync();
 
     public IEnumerable<long> Scrub() => Scrubber.Scrub(_rows.Database.Path);

@@ -16,6 +16,7 @@ internal sealed class WriteAheadLog : IDisposable
     private readonly long _limit;
     private long _lengthAtFailure;
     private Task<bool>? _checkpointTask;
+    private bool _isStopped;
 
     /// <summary>Disables automatic checkpoints on the writing connection, which must outlive this instance.</summary>
     public WriteAheadLog(Database writer, long limit)
@@ -76,7 +77,7 @@ internal sealed class WriteAheadLog : IDisposable
             var isDone = copied.GetAwaiter().GetResult() && _database["PRAGMA wal_checkpoint(RESTART)"].Scalar() == 0;
             _lengthAtFailure = isDone ? 0 : length;
         }
-        else if (_checkpointTask is null && length > _limit && length > _lengthAtFailure + (_limit / 4))
+        else if (_checkpointTask is null && !_isStopped && length > _limit && length > _lengthAtFailure + (_limit / 4))
         {
             _checkpointTask = Task.Factory.StartNew(
                 () => RunCheckpoint(length), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -86,6 +87,9 @@ internal sealed class WriteAheadLog : IDisposable
             _lengthAtFailure = 0;
         }
     }
+
+    /// <summary>Starts no more background checkpoints.</summary>
+    public void StopCheckpoints() => _isStopped = true;
 
     /// <summary>
     /// Copies the whole WAL into the database and empties it. Call it between transactions.
