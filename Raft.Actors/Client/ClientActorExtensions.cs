@@ -6,7 +6,8 @@ namespace Raft;
 
 /// <summary>
 /// Sends typed commands and queries to <see cref="RaftClient.Actor"/>, so that an actor can match their results by type. As with
-/// <c>PipeTo</c>, you name the recipient of the response, and the sender that it sees.
+/// <c>PipeTo</c>, you name the recipient of the response, and the sender that it sees. A request joins the trace of the current
+/// <c>Activity</c>.
 /// </summary>
 /// <example>
 /// <code>
@@ -93,7 +94,8 @@ public static class ClientActorExtensions
                 nameof(client));
         }
 
-        client.Tell(timeout is null ? request : new ClientRequest(request, timeout), replyTo);
+        // The mailbox of a client that is still starting would get the request on another thread.
+        client.Tell(RequestTracing.CaptureParent(timeout is null ? request : new ClientRequest(request, timeout)), replyTo);
     }
 
     private static WrappingRef CreateResponseRef<TResponse>(

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Raft.Actors.Client;
 using Raft.Actors.Common.Dispatch;
 
@@ -35,6 +36,9 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
 
     /// <summary>Ends a read, also at its server. Other requests go on, so that their outcome is settled.</summary>
     internal CancellationToken Cancellation { get; init; }
+
+    /// <summary>The span of a call that a task awaits. The client's actor adds the retries and the failure to it.</summary>
+    internal Activity? Span { get; init; }
 
     /// <summary>Returns the reference through which the request's sender gets its response.</summary>
     internal IActorRef ResponseRefOf(IActorRef sender) => Context is null ? sender : WithContext(sender, Context);

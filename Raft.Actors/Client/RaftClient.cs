@@ -112,7 +112,8 @@ public sealed partial class RaftClient
             ClientEnvironment.Of(system).NewSeed(),
             CreateContactProvider(system, settings));
         var actor = system.ActorOf(
-            props.On(system.Settings.Config.GetString("raft.dispatcher")), name ?? $"raft-client-{settings.Group}");
+            props.On(system.Settings.Config.GetString("raft.dispatcher")).WithMailbox(ClientMailbox.Id),
+            name ?? $"raft-client-{settings.Group}");
         return new RaftClient(actor, settings);
     }
 
@@ -292,11 +293,11 @@ public sealed partial class RaftClient
     {
         var original = request.Request;
         request = CaptureObjects(request);
-        using var span = request.Request is Apply ? Traces.Source.StartActivity("raft.request", ActivityKind.Client) : null;
-        span?.SetTag(Traces.CommandTypeTag, (((Apply)original).Command as IRaftCommand)?.GetType().Name);
-        if (request.Request is Apply { TraceParent: null } apply && Traces.Current is { } cause)
+        using var span = RequestTracing.StartSpan(original);
+        var traced = RequestTracing.Propagate(request.Request, span, Traces.Current);
+        if (span is not null || !ReferenceEquals(traced, request.Request))
         {
-            request = request with { Request = apply with { TraceParent = cause } };
+            request = request with { Request = traced, Span = span };
         }
 
         if (request.Request is Apply command && OutboxScope.IsActive)
@@ -304,9 +305,9 @@ public sealed partial class RaftClient
             request = request with { Request = command with { IsFromEffect = true } };
         }
 
-        if (request.Request is Read read && (cancellationToken.CanBeCanceled || Traces.Current is not null))
+        if (request.Request is Read && cancellationToken.CanBeCanceled)
         {
-            request = request with { Request = read with { TraceParent = Traces.Current }, Cancellation = cancellationToken };
+            request = request with { Cancellation = cancellationToken };
         }
 
         var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage), Environment);

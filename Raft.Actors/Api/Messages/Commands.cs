@@ -85,9 +85,8 @@ public sealed record Apply(object Command) : GroupBoundRequest
     public int MinimumVersion { get; init; }
 
     /// <summary>
-    /// The parent span of the command, as a W3C <c>traceparent</c> (<c>Activity.Current.Id</c>). The stages of replication
-    /// are recorded as its child spans. <see cref="RaftClient"/> sets it automatically. If null, the command is not
-    /// traced.
+    /// The parent span of the request, as a W3C <c>traceparent</c> (<c>Activity.Id</c>). The spans of the client and the servers
+    /// join its trace. With the default, null, a <see cref="RaftClient"/> or its actor uses the sender's current span.
     /// </summary>
     public string? TraceParent { get; init; }
 
@@ -210,7 +209,7 @@ public sealed record Read(object Query, ReadConsistency Consistency = ReadConsis
     internal long Id { get; init; }
 
     /// <inheritdoc cref="Apply.TraceParent"/>
-    internal string? TraceParent { get; init; }
+    public string? TraceParent { get; init; }
 
     /// <summary>Returns a description with the query's type but not its content.</summary>
     public override string ToString() => $"{nameof(Read)} ({Consistency}) of {PayloadName.Of(Query)}";

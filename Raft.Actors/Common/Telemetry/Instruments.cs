@@ -87,6 +87,16 @@ internal static class Instruments
         "raft.integrity.repairs", "{repair}",
         "The number of times that this server replaced a damaged or diverged state, snapshot or segment.");
 
+    public static Histogram<double> ClientDuration { get; } = Meter.CreateHistogram(
+        "raft.client.duration", "s", "The time that a client takes for a request, including its queue and its retries.",
+        advice: LatencyBuckets);
+
+    public static Counter<long> ClientRetries { get; } = Meter.CreateCounter<long>(
+        "raft.client.retries", "{attempt}", "The number of times that a client has sent a request again.");
+
+    public static Counter<long> ClientFailures { get; } = Meter.CreateCounter<long>(
+        "raft.client.failures", "{request}", "The number of requests for which a client has returned a failure.");
+
     public static ObservableGauge<int> IntegrityProblem { get; } = Gauge<int>(
         "raft.integrity.problem", null,
         "1 if this server has detected damage, divergence or a state that no snapshot can store, otherwise 0.",

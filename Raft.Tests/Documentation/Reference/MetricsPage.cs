@@ -15,7 +15,7 @@ internal static class MetricsPage
     {
         (string Heading, string Meter, Type Owner)[] meters =
         [
-            ("Servers", RaftTelemetry.MeterName, typeof(Instruments)),
+            ("Servers and clients", RaftTelemetry.MeterName, typeof(Instruments)),
             ("Entities", EntityMetrics.MeterName, typeof(EntityMetrics)),
             ("Certificates", CertificateMeter.Name, typeof(CertificateMeter)),
         ];

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
+using Raft.Actors.Client;
 using Raft.Actors.Common.Telemetry;
 using Raft.Tests.Documentation;
 
@@ -101,6 +102,10 @@ public sealed class MetricNamesTests
         server.RecordOutboxFailure("Mail");
         server.Effects = new EffectStatus();
         server.DescribeArchive = static () => new ArchiveStatus { Lag = TimeSpan.Zero };
+
+        var request = new RequestTelemetry(group, new ClientRequest(new GetStatus()), ActorRefs.Nobody, TimeSpan.Zero);
+        request.OnRetry(1, "a", failure: null);
+        request.OnResponse(new Overloaded(1, TimeSpan.Zero), TimeSpan.Zero);
         return server;
     }
 
