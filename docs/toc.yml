@@ -10,6 +10,8 @@
     href: guide/choosing.md
   - name: Hosting
     href: guide/hosting.md
+  - name: With actors
+    href: guide/actors.md
   - name: Raft in your Akka.Cluster
     href: guide/akka-cluster.md
   - name: Coming from Redis or etcd

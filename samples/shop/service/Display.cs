@@ -8,29 +8,21 @@ public sealed record Look;
 public sealed record Shown(string? Leader, IReadOnlyDictionary<string, int>? Stock);
 
 /// <summary>Runs in every process, and keeps the current stock and leader at hand without asking the group.</summary>
-public sealed class Display : ReceiveActor, IWithTimers
+public sealed class Display : ReceiveActor
 {
     private string? _leader;
     private IReadOnlyDictionary<string, int>? _stock;
 
     public Display(IActorRef stock, IActorRef server)
     {
-        var follow = new FollowTable<string, int>(Self, nameof(Books.Stock));
-        stock.Tell(follow);
+        stock.Tell(new FollowTable<string, int>(Self, nameof(Books.Stock)));
         Receive<WatchStarted>(_ => { });
         Receive<TableUpdate<string, int>>(update =>
         {
             _stock = update.Rows;
             Sender.Tell(new ContinueWatch());
         });
-
-        // A watch ends if the group is unreachable for a minute. The rows are then out of date.
-        Receive<WatchEnded>(_ =>
-        {
-            _stock = null;
-            Timers.StartSingleTimer("follow", follow, TimeSpan.FromSeconds(1));
-        });
-        Receive<FollowTable<string, int>>(again => stock.Tell(again));
+        Receive<WatchEnded>(_ => _stock = null);
 
         server.Tell(new Observe(Self, ObservationKinds.Leaders));
         Receive<ObservedState>(state => _leader = state.LeaderAddress);
@@ -38,6 +30,4 @@ public sealed class Display : ReceiveActor, IWithTimers
 
         Receive<Look>(_ => Sender.Tell(new Shown(_leader, _stock)));
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 }

@@ -15,6 +15,7 @@ var seeds = cluster["Seeds"]!.Split(',').Select(seed => $"akka.tcp://shop@{seed}
 var lease = new RaftLeaseOption();
 builder.Services.AddRaft(raft => raft
     .AddGroup<Warehouse>("stock")
+    .AddOutboxActor<HoldExpired, Notifier>()
     .AddLocks()
     .AddAkkaLease(lease)
     .AddSplitBrainResolver());
@@ -49,6 +50,7 @@ builder.Services.AddAkka("shop", akka => akka
         var server = runtime.IsClientOnly ? ActorRefs.Nobody : runtime.GetServer("stock");
         var display = system.ActorOf(Props.Create<Display>(registry.Get<Warehouse>(), server), "display");
         registry.Register<Display>(display);
+        registry.Register<Notifier>(system.ActorOf(Props.Create<Notifier>(), "notifier"));
     }));
 
 // Operators have this token. raftctl reads it from the same environment variable.
@@ -61,6 +63,7 @@ app.MapGet("/carts/{cart}/price", (IRequiredActor<Cart> carts, string cart, stri
     Carts.AskAsync(carts.ActorRef, new GetPrice(cart, item)));
 app.MapPut("/carts/{cart}/orders/{order}", (IRequiredActor<Cart> carts, string cart, string order, string item) =>
     Carts.AskAsync(carts.ActorRef, new Buy(cart, order, item)));
+app.MapPut("/holds/{order}", (IRaftGroup stock, string order, string item) => stock.ApplyAsync(new Hold(order, item)));
 app.MapGet("/display", (IRequiredActor<Display> display) => display.ActorRef.Ask<Shown>(new Look(), TimeSpan.FromSeconds(3)));
 app.MapGet("/inventory", (IRaftGroup stock) => stock.ReadAsync(new GetInventory()));
 app.Run();
