@@ -21,8 +21,8 @@ internal sealed class WatchActor(IWatchRequest watch, RaftClient client) : Untyp
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(IWatchRequest watch, RaftClient client) =>
-        Akka.Actor.Props.Create(() => new WatchActor(watch, client));
+    // Akka would compile an expression for each watch, in the client's actor.
+    public static Props Props(IWatchRequest watch, RaftClient client) => Akka.Actor.Props.Create<WatchActor>(watch, client);
 
     /// <summary>Returns the reason why a watch cannot start, or null if it can.</summary>
     /// <param name="watch">The request.</param>

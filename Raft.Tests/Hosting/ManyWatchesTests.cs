@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Raft.Hosting;
@@ -18,18 +19,19 @@ public sealed class ManyWatchesTests(ITestOutputHelper output)
     [Fact]
     public async Task Ten_thousand_views_in_a_client_only_process_get_their_rows_across_a_restore_and_a_restart()
     {
+        var clock = Stopwatch.StartNew();
         await using var cluster = RaftTestCluster.Start(
             1, static raft => raft.AddGroup<Shelf>("shelf"), NullLoggerFactory.Instance);
         var client = cluster[await cluster.StartClientAsync()].GetClient("shelf");
         await client.ApplyAsync(new Shelf.Add("item0", 1), Timeout);
         using var backup = new MemoryStream();
         await cluster[0].Backups.WriteAsync(backup);
+        Output.WriteLine($"a backup: {clock.Elapsed}");
         var shown = new int[Watches];
         Array.Fill(shown, -1);
         for (var view = 0; view < Watches; view++)
         {
-            var position = view;
-            Sys.ActorOf(Props.Create(() => new View(client.Actor, shown, position)));
+            Sys.ActorOf(Props.Create<View>(client.Actor, shown, view));
         }
 
         await ExpectAsync("the first rows", 1, 0);
@@ -46,7 +48,6 @@ public sealed class ManyWatchesTests(ITestOutputHelper output)
 
         async Task ExpectAsync(string step, int even, int odd)
         {
-            var clock = System.Diagnostics.Stopwatch.StartNew();
             await Poll.UntilAsync(() => shown.Index().All(view => view.Item == (view.Index % 2 == 0 ? even : odd)));
             Output.WriteLine($"{step}: {clock.Elapsed}");
         }
