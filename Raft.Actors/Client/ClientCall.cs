@@ -75,6 +75,11 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <inheritdoc cref="ClientRequest.Cancellation"/>
     public CancellationToken Cancellation { get; init; }
 
+    public RequestTelemetry Telemetry { get; init; }
+
+    /// <summary>The failure that has arrived since the last attempt was sent; null if none has.</summary>
+    public RaftFailure? AttemptFailure { get; private set; }
+
     /// <inheritdoc cref="Read.Id"/>
     public long ReadId { get; init; }
 
@@ -182,6 +187,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
         RunningUntil = default;
         IsBackingOff = false;
         IsParked = false;
+        AttemptFailure = null;
         Attempts++;
         _attemptsInFlight++;
     }
@@ -213,6 +219,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public TimeSpan? OnFailure(RaftFailure failure, RaftClientSettings settings, Random random)
     {
         _attemptsInFlight--;
+        AttemptFailure = failure;
 
         // After the leader's refusal, a retry may try a follower. Its redirect must not hide the reason for that refusal.
         var isRedirectBack = failure is NotLeader { LeaderAddress: { } leader } && leader == _lastFailureAddress;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Raft.Actors.Client;
 using Raft.Actors.Common;
 using Raft.Actors.Common.Dispatch;

@@ -89,10 +89,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         switch (message)
         {
             case ClientRequest request when CountAhead(request) >= _settings.MaxRequests:
-                request.ResponseRefOf(Sender).Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
+                Refuse(request, new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
             case ClientRequest request when GetOverloadRefusal(request) is { } overload:
-                request.ResponseRefOf(Sender).Tell(overload, Self);
+                Refuse(request, overload);
                 break;
             case ClientRequest request:
                 var caller = request.ResponseRefOf(Sender);
@@ -191,6 +191,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
     }
 
+    private void Refuse(ClientRequest request, RaftFailure failure)
+    {
+        var now = Now;
+        new RequestTelemetry(_settings.Group, request, Sender, now).OnResponse(failure, now);
+        request.ResponseRefOf(Sender).Tell(failure, Self);
+    }
+
     /// <summary>Counts the pending requests that share a new one's limit. Other requests must not crowd a renewal out.</summary>
     private int CountAhead(ClientRequest request) => request switch
     {
@@ -218,8 +225,11 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         IRaftRequest request, SendMode mode, TimeSpan timeout, ClientSessionState session, IActorRef? caller = null,
         ClientRequest? options = null)
     {
-        var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout)
+        var now = Now;
+        var telemetry = options is null ? default : new RequestTelemetry(_settings.Group, options, Sender, now);
+        var call = new ClientCall(++_lastNumber, telemetry.Propagate(request), mode, caller, now + timeout)
         {
+            Telemetry = telemetry,
             Owner = session,
             Timeout = timeout,
             OnOverload = options?.OnOverload ?? default,
@@ -231,7 +241,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         {
             // Reject the request here: Akka.Remote would silently drop every oversized attempt, and the outcome would be
             // unknown.
-            caller?.Tell(new TooLarge(call.PayloadBytes, _frameBytes), Self);
+            var failure = new TooLarge(call.PayloadBytes, _frameBytes);
+            telemetry.OnResponse(failure, now);
+            caller?.Tell(failure, Self);
             return call;
         }
 
@@ -268,6 +280,11 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private void SendAttempt(ClientCall call)
     {
         var now = Now;
+        if (call.Attempts > 0)
+        {
+            call.Telemetry.OnRetry(call.Attempts, call.Address, call.AttemptFailure);
+        }
+
         var address = _servers.SelectServer(call, now);
         call.IsAtStandIn = _servers.IsStandIn(call, address);
         call.UploadTime = GetUploadTime(call.Session is null ? call.PayloadBytes : call.Owner.PendingBytes);
@@ -520,6 +537,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         if (call.Caller is not null)
         {
+            call.Telemetry.OnResponse(response, Now);
             call.Caller.Tell(response, Self);
         }
         else if (response is SessionRegistered registered)
