@@ -16,6 +16,6 @@ internal static class BookingActors
         Action<IActorRef> send = way == ByTell
             ? self => client.Tell(new Apply(Booking.Sample), self)
             : self => client.TellApply(Booking.Sample, self);
-        return ClosedLoopClient.RunAsync(system, clients, _ => send, Task.Delay(TimeSpan.FromSeconds(seconds)), warmUpSeconds: 0);
+        return ActorClients.RunAsync(system, clients, _ => send, Task.Delay(TimeSpan.FromSeconds(seconds)), warmUpSeconds: 0);
     }
 }

@@ -222,7 +222,7 @@ internal sealed class BenchmarkNode
         var target = _sendsObjects
             ? _raft
             : await _system.ActorSelection(_raft.Path / RaftSupervisor.NodeName).ResolveOne(TimeSpan.FromSeconds(5));
-        return (await ClosedLoopClient.RunAsync(_system, clients, SendOf, until, warmUpSeconds)).Encode();
+        return (await ActorClients.RunAsync(_system, clients, SendOf, until, warmUpSeconds)).Encode();
 
         Action<IActorRef> SendOf(int client)
         {
