@@ -34,7 +34,7 @@ internal static class HttpApi
     /// <summary>Adds Kestrel with the host's limits, and the users.</summary>
     public static void AddHttpApi(this WebApplicationBuilder builder, HttpApiSettings settings)
     {
-        var budget = new MemoryBudget(settings.Limits.MaxMemory);
+        var budget = new MemoryBudget(settings.Limits.BudgetFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
         builder.Services.AddRoutingCore().AddSingleton(budget).AddSingleton<EndpointSettings>(settings);
         UserAuthentication.AddTo(builder.Services, settings.Users, settings.AdmitsAnyone);
         if (settings.Endpoint.IsSecure)

@@ -2,6 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Http;
 using Raft.Host.Settings;
@@ -49,6 +52,53 @@ public sealed class HttpMemoryTests
         memory.Release();
         memory.Release();
         Assert.Equal(MiB, budget.Free);
+    }
+
+    [Theory]
+    [InlineData(64, 32)]
+    [InlineData(384, 96)]
+    [InlineData(4096, 256)]
+    public void Default_budget_leaves_most_of_a_small_heap_to_the_state(long heapMiB, long budgetMiB) =>
+        Assert.Equal(budgetMiB * MiB, HttpLimits.Default.BudgetFor(heapMiB * MiB));
+
+    [Theory]
+    [InlineData("{\"id\": 1}")]
+    [InlineData("\u0001")]
+    [InlineData("é\U0001F600")]
+    public async Task Long_string_is_written_unchanged_and_takes_little_more_memory_than_its_JSON(string unit)
+    {
+        var body = new { Value = string.Concat(Enumerable.Repeat(unit, MiB / unit.Length)) };
+        var options = new JsonSerializerOptions(JsonSerializerDefaults.Web)
+        {
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+            WriteIndented = true,
+        };
+        var expected = Encoding.UTF8.GetBytes($"{JsonSerializer.Serialize(body, options)}\n");
+        var written = new byte[expected.Length];
+        var context = new DefaultHttpContext { Response = { Body = new MemoryStream(written) } };
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var writing = JsonResponse.WriteAsync(context, 200, body);
+        var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
+
+        Assert.True(writing.IsCompletedSuccessfully);
+        Assert.True(expected.AsSpan().SequenceEqual(written));
+        Assert.InRange(allocated, 0, expected.Length * 3L / 2);
+    }
+
+    [Fact]
+    public async Task Large_result_of_any_read_needs_the_budget_but_that_of_a_change_is_never_refused()
+    {
+        var context = new DefaultHttpContext { Request = { Method = "GET" } };
+        context.Features.Set(new RequestMemory(new MemoryBudget(0)));
+        var large = new string('a', MiB);
+
+        await JsonResponse.WriteAsync(context, 200, large[..(100 * KiB)]);
+        await Assert.ThrowsAsync<RequestRefusedException>(() => JsonResponse.WriteAsync(context, 200, large));
+        context.Request.Method = "POST";
+        await JsonResponse.WriteAsync(context, 200, large);
+
+        Assert.Equal(MiB + 3, context.Response.ContentLength);
     }
 
     [Fact]
