@@ -24,8 +24,8 @@ public sealed record ArchiveStatus
     [Key(2)] public string? NotArchived { get; init; }
 
     /// <summary>
-    /// The restore points that the archive has last lost other than by its retention; null if it has lost none for one
-    /// <c>raft.backup.interval</c>, and at least an hour. The latest writes may be restorable all the same.
+    /// The restore points that the archive has lost other than by its retention. It is null once their objects are back, or
+    /// after one <c>raft.backup.interval</c>, and at least an hour. The latest writes may be restorable all the same.
     /// </summary>
     [IgnoreMember] public string? Loss => Record?.Loss;
 
@@ -82,7 +82,15 @@ internal sealed record ArchiveRecord(
 {
     /// <summary>The stored sizes of the newest hours and bases. One that has changed reveals a truncated object.</summary>
     [Key(6)] public ImmutableArray<StoredSize> Sizes { get; init; } = [];
+
+    /// <summary>What the <see cref="Loss"/> is about. Once the store has all of it again, the loss has ended.</summary>
+    [Key(7)] public ImmutableArray<MissingPoints> Missing { get; init; } = [];
 }
+
+/// <summary>Restore points that a timeline has lost.</summary>
+/// <param name="Timeline">The timeline.</param>
+/// <param name="Indexes">Their indexes; null if the whole timeline is gone.</param>
+internal sealed record MissingPoints(string Timeline, IndexRange? Indexes);
 
 /// <summary>The size of a base, or of an hour's segments, when it was last listed.</summary>
 /// <param name="Name">The base's name, or the hour's.</param>

@@ -77,6 +77,33 @@ public sealed class ArchiveLossTests
         Assert.Equal(["a", "b", "c"], await cluster.ReplayAsync(ArchiveTarget.Latest));
     }
 
+    [Theory]
+    [InlineData("store", false)]
+    [InlineData("store", true)]
+    [InlineData("segment", false)]
+    [InlineData("segment", true)]
+    [InlineData("truncated segment", false)]
+    public async Task Loss_ends_once_its_objects_are_back(string victim, bool restarts)
+    {
+        await using var cluster = new ArchivingCluster().Start();
+        var segment = await WriteTwoBasesAsync(cluster);
+        var before = (await cluster.StatusAsync()).Archive!;
+        var (path, away) = (victim == "store" ? cluster.Folder : segment, cluster.DiskOf("removed"));
+        Directory.Move(path, away);
+        if (victim == "truncated segment")
+        {
+            await File.WriteAllTextAsync(path, "cut");
+        }
+
+        await cluster.WriteAsync("c");
+        await CheckUntilAsync(cluster, static archive => archive.Loss is not null);
+        await (restarts ? cluster.RestartAsync() : Task.CompletedTask);
+        Action putBack = victim == "store" ? () => Directory.Move(away, path) : () => File.Move(away, path, overwrite: true);
+        putBack();
+
+        await CheckUntilAsync(cluster, archive => archive.Loss is null && archive.RestorableFrom == before.RestorableFrom);
+    }
+
     [Fact]
     public async Task New_leader_reports_what_the_store_has_lost_since_its_predecessors_check()
     {
@@ -106,6 +133,8 @@ public sealed class ArchiveLossTests
         await cluster.CheckAsync();
 
         await Poll.UntilPassedAsync(async () => Assert.Contains(old, (await cluster.StatusAsync()).Archive!.Loss));
+        Directory.Move(cluster.DiskOf("removed"), Path.Combine(cluster.Folder, "archive", Diary, old));
+        await CheckUntilAsync(cluster, static archive => archive.Loss is null);
     }
 
     [Fact]
@@ -137,6 +166,12 @@ public sealed class ArchiveLossTests
         await WaitAsync(async () => (await cluster.StatusAsync()).Archive!.RetentionProblem is null);
         Assert.Null((await cluster.StatusAsync()).Archive!.Loss);
     }
+
+    private static Task CheckUntilAsync(ArchivingCluster cluster, Func<ArchiveStatus, bool> condition) => WaitAsync(async () =>
+    {
+        await cluster.CheckAsync();
+        return condition((await cluster.StatusAsync()).Archive!);
+    });
 
     /// <summary>Removes a folder at once, which a recursive deletion beside a running archiver would not.</summary>
     private static void MoveAway(ArchivingCluster cluster, string folder) => Directory.Move(folder, cluster.DiskOf("removed"));

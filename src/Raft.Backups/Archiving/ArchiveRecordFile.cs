@@ -75,7 +75,8 @@ internal sealed class ArchiveRecordFile(ArchivedGroup group, string directory)
         var isValid = content is { Record: { Timeline: not null, Periods.IsDefault: false, Damaged.IsDefault: false } }
             && content.Record.Periods.All(static range => range is { First: >= 0 } && range.First <= range.Last)
             && content.Record is { ExpiredBefore: >= 0, LossLogTime: >= 0 } && !content.Record.Damaged.Contains(null!)
-            && !content.Record.Sizes.IsDefault
+            && !content.Record.Sizes.IsDefault && !content.Record.Missing.IsDefault
+            && content.Record.Missing.All(static points => points is { Timeline: not null, Indexes: null or { First: >= 0 } })
             && content.Record.Sizes.All(static size => size is { Name: not null, LastIndex: >= 0, Segments: >= 0, Bytes: >= 0 });
         return isValid ? content : null;
     }

@@ -542,10 +542,10 @@ internal sealed class LogArchiver
 
         if (rivals is [var rival, ..])
         {
-            return $"the store has another open timeline, {rival}, so a restore could not tell which is wanted, and nothing "
-                + "expires. It is from before a forced recovery, is from another cluster with this URL, or has writes that "
-                + "rolled-back volumes have lost (docs/operations/archive.md, Timelines). If it is not wanted, run 'raftctl "
-                + $"archive close --group {_group.Name} --timeline {rival.Timeline.Name}'";
+            return "the store has another open timeline. If it is not wanted, run 'raftctl archive close "
+                + $"--group {_group.Name} --timeline {rival.Timeline.Name}' (docs/operations/archive.md, Timelines). Until then, "
+                + "a restore cannot tell which is wanted, and nothing expires. It is from before a forced recovery, is from "
+                + $"another cluster with this URL, or has writes that rolled-back volumes have lost: {rival}";
         }
 
         return _isLagKnown ? null : "the log archive has not caught up with the log yet";

@@ -74,6 +74,7 @@ internal sealed class TimelineCheck(
             return;
         }
 
+        var hadLoss = !inventory.Missing.IsEmpty;
         var periods = await FindPeriodsAsync(stopping).ConfigureAwait(false);
         if (Base is not { } current)
         {
@@ -87,7 +88,9 @@ internal sealed class TimelineCheck(
             return;
         }
 
-        PeriodStart = own.First.Index > PeriodStart.Index ? own.First : PeriodStart;
+        // Objects that were put back let the period begin earlier again.
+        var mayGrow = hadLoss && own.First.Index >= inventory.ExpiredBefore;
+        PeriodStart = own.First.Index > PeriodStart.Index || mayGrow ? own.First : PeriodStart;
         inventory.Extend(current, written);
     }
 

@@ -14,6 +14,7 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
 {
     // These bound the status, which carries the record.
     private const int MaxDamaged = 100;
+    private const int MaxMissing = 100;
     private const int MaxNamedRanges = 5;
     private const int MaxSizes = 200;
 
@@ -37,17 +38,23 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
     /// <inheritdoc cref="ArchiveRecord.ExpiredBefore"/>
     public long ExpiredBefore => Record.ExpiredBefore;
 
+    /// <summary>The lost restore points that the status reports.</summary>
+    public ImmutableArray<MissingPoints> Missing => IsReported(Record) ? Record.Missing : [];
+
+    /// <summary>Whether a listing of the whole timeline must also download objects.</summary>
+    public bool HasSuspects => _suspects.Count > 0;
+
     private ArchiveRecord Record => _known.Record;
 
     /// <summary>Returns the record, with the segments that were written since the last check.</summary>
     public ArchiveRecord Describe(long written)
     {
         var (record, isGrowing) = _known;
-        var reportTime = Math.Max(group.Settings.BaseInterval.TotalMilliseconds, MinReportTime.TotalMilliseconds);
         return record with
         {
             Periods = isGrowing ? Merge([.. record.Periods, record.Periods[^1] with { Last = written }]) : record.Periods,
-            Loss = getLogTime() - record.LossLogTime <= reportTime ? record.Loss : null,
+            Loss = IsReported(record) ? record.Loss : null,
+            Missing = IsReported(record) ? record.Missing : [],
         };
     }
 
@@ -67,6 +74,9 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
 
     /// <summary>Marks an object, by its name, that counts only if it can be read.</summary>
     public void Suspect(string name) => IsOutdated |= _suspects.Add(name);
+
+    /// <summary>Makes the next check list the whole timeline, to see whether its lost objects are back.</summary>
+    public void RequestSearch() => IsOutdated |= Missing.Any(points => points.Timeline == Record.Timeline);
 
     public bool IsSuspect(string name) => _suspects.Contains(name);
 
@@ -146,28 +156,61 @@ internal sealed class TimelineInventory(ArchivedGroup group, ArchiveRecord inher
         _known = new(Record with { Periods = periodsKept, Damaged = [.. damaged.TakeLast(MaxDamaged)] }, IsGrowing: false);
         _suspects.IntersectWith(damaged);
         IsOutdated = false;
+        KeepMissing(Missing.SelectMany(points => points.Timeline == Record.Timeline && points.Indexes is { } indexes
+            ? Subtract([indexes], found).Select(rest => points with { Indexes = rest })
+            : [points]));
         if (!lost.IsEmpty)
         {
-            var ranges = lost.Take(MaxNamedRanges).Select(static range => $"{range.First} to {range.Last}");
-            var cause = damaged is [.., var name] ? $"missing, or unreadable as {name} is" : "missing";
-            Report($"the indexes {string.Join(", ", ranges)}{(lost.Length > MaxNamedRanges ? " and more" : null)} of timeline "
-                + $"{Record.Timeline}, whose objects are {cause}");
+            Report([.. lost.Select(range => new MissingPoints(Record.Timeline, range))]);
         }
 
         return !lost.IsEmpty;
     }
 
     /// <summary>Logs a loss, and puts it into the status.</summary>
-    /// <param name="points">Names the restore points, and the cause.</param>
-    public void Report(string points)
+    public void Report(ImmutableArray<MissingPoints> lost)
     {
         group.Log.Error(
             "The log archive of {Group} has lost restore points: {Points}. Find out what deletes or changes objects in {Store}, "
             + "and put them back if you can",
-            group.Name, points, group.Store.Location);
-        var loss = $"the log archive has lost restore points in {group.Store.Location}: {points}. 'raftctl archive list' shows "
-            + "the remaining ones (docs/operations/archive.md, Lost restore points)";
-        _known = _known with { Record = Record with { Loss = loss, LossLogTime = getLogTime() } };
+            group.Name, NameAll(lost), group.Store.Location);
+        SetMissing([.. lost.Union(Missing).Take(MaxMissing)], getLogTime());
+    }
+
+    /// <summary>Records that a timeline has objects, in case all of it was missing.</summary>
+    public void ObserveTimeline(string name) => KeepMissing(Missing.Remove(new(name, Indexes: null)));
+
+    private bool IsReported(ArchiveRecord record) => record.Loss is not null
+        && getLogTime() - record.LossLogTime
+            <= Math.Max(group.Settings.BaseInterval.TotalMilliseconds, MinReportTime.TotalMilliseconds);
+
+    private void KeepMissing(IEnumerable<MissingPoints> remaining)
+    {
+        // A full list may have left points out, so it cannot show that all are back.
+        ImmutableArray<MissingPoints> missing = [.. remaining.Take(MaxMissing)];
+        if (Missing.Length < MaxMissing && !missing.SequenceEqual(Missing))
+        {
+            SetMissing(missing, Record.LossLogTime);
+        }
+    }
+
+    private void SetMissing(ImmutableArray<MissingPoints> missing, long logTime)
+    {
+        var loss = missing.IsEmpty
+            ? null
+            : $"the log archive has lost restore points in {group.Store.Location}. Put their objects back if you can; 'raftctl "
+                + "archive list' shows the remaining ones (docs/operations/archive.md, Lost restore points). It lacks "
+                + NameAll(missing);
+        _known = _known with { Record = Record with { Loss = loss, LossLogTime = logTime, Missing = missing } };
+    }
+
+    private string NameAll(ImmutableArray<MissingPoints> missing)
+    {
+        var named = missing.Take(MaxNamedRanges).Select(static points => points.Indexes is { } range
+            ? $"the indexes {range.First} to {range.Last} of timeline {points.Timeline}"
+            : $"all of timeline {points.Timeline}");
+        var cause = Record.Damaged is [.., var name] ? $"missing, or unreadable as {name} is" : "missing";
+        return $"{string.Join(", ", named)}{(missing.Length > MaxNamedRanges ? " and more" : null)}, whose objects are {cause}";
     }
 
     private void RecordSizes()

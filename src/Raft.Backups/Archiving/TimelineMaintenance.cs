@@ -58,7 +58,10 @@ internal sealed class TimelineMaintenance(
         group,
         previous?.Timeline == folder.Timeline.Name
             ? previous
-            : new(folder.Timeline.Name, [], [], ExpiredBefore: 0, previous?.Loss, previous?.LossLogTime ?? 0),
+            : new(folder.Timeline.Name, [], [], ExpiredBefore: 0, previous?.Loss, previous?.LossLogTime ?? 0)
+            {
+                Missing = previous?.Missing ?? [],
+            },
         () => getProgress().Log.LogTime);
 
     // The other timelines that had objects when they were last seen.
@@ -169,7 +172,14 @@ internal sealed class TimelineMaintenance(
         var isBusy = isUrgent || written > _checked.Written + 1;
         var startedAt = group.Time.GetTimestamp();
         var isListed = await CheckTimelinesAsync(includesClosed: isFull || isBusy, stopping).ConfigureAwait(false);
-        if (isFull || isBusy || !isListed || written != _checked.Written)
+
+        // Only a download shows that a damaged object was replaced, and a base may have gigabytes.
+        if (!_inventory.HasSuspects || isFull || log.WakeRequests != _checked.WakeRequests)
+        {
+            _inventory.RequestSearch();
+        }
+
+        if (isFull || isBusy || !isListed || written != _checked.Written || _inventory.IsOutdated)
         {
             await CheckOwnTimelineAsync(written, log, isFull, stopping).ConfigureAwait(false);
         }
@@ -252,10 +262,16 @@ internal sealed class TimelineMaintenance(
         foreach (var other in timelines.Where(candidate => candidate.Timeline != folder.Timeline))
         {
             var closedChecks = _closedChecks.GetValueOrDefault(other.Timeline.Name);
-            if (includesClosed || closedChecks < ChecksOfClosedTimeline)
+            if (includesClosed || closedChecks < ChecksOfClosedTimeline
+                || _inventory.Missing.Contains(new(other.Timeline.Name, Indexes: null)))
             {
                 var end = await other.FindEndAsync(stopping).ConfigureAwait(false);
                 _ = end is null ? gone.Add(other.Timeline.Name) : _others.Add(other.Timeline.Name);
+                if (end is not null)
+                {
+                    _inventory.ObserveTimeline(other.Timeline.Name);
+                }
+
                 var open = end is { IsOpen: true } ? end : null;
                 _closedChecks[other.Timeline.Name] = open is null ? closedChecks + 1 : 0;
                 rivals.AddRange(open is null ? [] : [open]);
@@ -264,7 +280,7 @@ internal sealed class TimelineMaintenance(
 
         foreach (var name in gone.Where(_others.Remove))
         {
-            _inventory.Report($"all of timeline {name}, whose objects are missing");
+            _inventory.Report([new(name, Indexes: null)]);
         }
 
         if (rivals.Exists(rival => !(_coverage.Rivals ?? []).Any(known => known.Timeline == rival.Timeline)))
