@@ -18,6 +18,7 @@ internal sealed class FileProbe(Func<string?> findLoss) : IThreadPoolWorkItem
 
     private volatile FileProbeResult _last = new();
     private volatile bool _isRunning;
+    private volatile bool _hasStarted;
     private int _polls;
 
     /// <summary>Returns the last result without blocking, and starts the next look-up.</summary>
@@ -25,11 +26,15 @@ internal sealed class FileProbe(Func<string?> findLoss) : IThreadPoolWorkItem
     {
         if (_isRunning)
         {
-            return ++_polls < MaxPollsPerLookUp ? _last : _last with { Failure = "the file system does not respond" };
+            // A look-up that waits for a thread says nothing about the file system.
+            return !_hasStarted || ++_polls < MaxPollsPerLookUp
+                ? _last
+                : _last with { Failure = "the file system does not respond" };
         }
 
         var last = _last;
         _polls = 0;
+        _hasStarted = false;
         _isRunning = true;
         ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         return last;
@@ -50,6 +55,7 @@ internal sealed class FileProbe(Func<string?> findLoss) : IThreadPoolWorkItem
 
     void IThreadPoolWorkItem.Execute()
     {
+        _hasStarted = true;
         _last = Run(findLoss);
         _isRunning = false;
     }
