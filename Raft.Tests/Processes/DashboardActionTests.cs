@@ -167,6 +167,23 @@ public sealed class DashboardActionTests
     }
 
     [BrowserFact]
+    public async Task Mistyped_token_leaves_the_previous_one_in_use()
+    {
+        await using var app = await StartAsync(needsToken: true);
+        await using var browser = await DashboardBrowser.OpenAsync(app.Root);
+        await browser.SignInAsync(ReaderToken);
+        await browser.AwaitTextAsync("#login", "You may only read");
+
+        await browser.SignInAsync(OperatorToken[1..]);
+
+        await browser.AwaitTextAsync("#login", "did not accept the token");
+        await browser.AwaitTextAsync("#verdict", "healthy");
+        await browser.Page.ReloadAsync();
+        await browser.AwaitTextAsync("#login", "You may only read");
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
     public async Task Sign_in_gives_the_reason_for_each_unusable_token_and_the_form_again()
     {
         await using var app = await StartAsync(needsToken: true);

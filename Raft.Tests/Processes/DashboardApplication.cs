@@ -74,8 +74,8 @@ internal sealed class DashboardApplication : IAsyncDisposable
     }
 
     /// <summary>Stores an event and a snapshot of an entity.</summary>
-    public Task PersistAsync(string entity, string text) =>
-        Services.GetRequiredService<ActorSystem>().ActorOf(Props.Create(() => new Diary(entity))).Ask(text, Timeout);
+    public Task PersistAsync(string entity, string text, int snapshotLength = 0) => Services.GetRequiredService<ActorSystem>()
+        .ActorOf(Props.Create(() => new Diary(entity, snapshotLength))).Ask(text, Timeout);
 
     /// <summary>Returns the IDs in a list of timers or messages.</summary>
     public async Task<string[]> ListAsync(string path)
@@ -103,6 +103,10 @@ internal sealed class DashboardApplication : IAsyncDisposable
 
     internal sealed record Write(string Key, string Text) : IRaftCommand;
 
+    internal sealed record Count(string Key, int Units) : IRaftCommand;
+
+    internal sealed record Item(int Units);
+
     internal sealed record Plan(string Name) : IRaftCommand;
 
     internal sealed record Mail(string Customer) : IRaftCommand;
@@ -112,6 +116,8 @@ internal sealed class DashboardApplication : IAsyncDisposable
     internal sealed class Notebook
     {
         public Table<string, string> Notes { get; } = new();
+
+        public Table<string, Item> Stock { get; } = new();
     }
 
     internal sealed class Shop : TypedStateMachine<Notebook>
@@ -119,6 +125,7 @@ internal sealed class DashboardApplication : IAsyncDisposable
         public Shop()
         {
             Command<Write>(write => State.Notes.Add(write.Key, write.Text));
+            Command<Count>(count => State.Stock[count.Key] = new Item(count.Units));
             Command<Plan>(static (plan, context) => context.Schedule(plan.Name, TimeSpan.FromDays(1), new Mail("ann")));
             Command<Mail>(static (mail, context) => context.Send(new Receipt(mail.Customer), mail.Customer));
         }
@@ -128,13 +135,13 @@ internal sealed class DashboardApplication : IAsyncDisposable
     {
         private IActorRef _requester = ActorRefs.Nobody;
 
-        public Diary(string id)
+        public Diary(string id, int snapshotLength)
         {
             PersistenceId = id;
             Command<string>(text =>
             {
                 _requester = Sender;
-                Persist(new Receipt(text), SaveSnapshot);
+                Persist(new Receipt(text), _ => SaveSnapshot(new Receipt(text.PadRight(snapshotLength))));
             });
             Command<SaveSnapshotSuccess>(saved => _requester.Tell(saved));
         }

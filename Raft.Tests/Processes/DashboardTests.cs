@@ -96,6 +96,8 @@ public sealed class DashboardTests(ITestOutputHelper output)
         await browser.CheckLayoutAsync("out-of-date");
         leader.Send(Signal.Continue);
         await AwaitCurrentAsync();
+        Assert.DoesNotContain("stopped responding", await browser.AwaitTextAsync("#events", "was paused"), Ordinal);
+        await browser.AwaitTextAsync("#leader-names", "this server was paused");
         leader.Kill();
         await AssertOutOfDateAsync();
         browser.AssertNoErrors();
@@ -152,6 +154,55 @@ public sealed class DashboardTests(ITestOutputHelper output)
     }
 
     [BrowserFact]
+    public async Task Removal_says_where_the_server_still_votes_and_keeps_its_result_and_the_focus_on_a_phone()
+    {
+        using var group = new HostGroup(output, static options => options with
+        {
+            Configuration = options.Configuration + "raft.groups {\nkv {}\nlocks {}\n}\nhost.lock-groups = [locks]\n",
+        });
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var removed = group.Hosts.First(host => host != leader).Id;
+        await using var browser = await DashboardBrowser.OpenAsync(leader.Options.Http);
+        await browser.Page.SetViewportAsync(new() { Width = 390, Height = 400 });
+        await browser.AwaitTextAsync("#verdict", "healthy");
+
+        await browser.ClickAsync("Remove", $"tr:has([aria-label='Remove: {removed}'])");
+        await browser.ConfirmAsync();
+
+        await browser.AwaitTextAsync(".members .incomplete", $"In locks, {removed} is still a voter.");
+        await browser.AwaitCountAsync("#members tr", 2);
+        await browser.AwaitAsync("document.activeElement.closest('.members')");
+        await browser.AwaitAsync(
+            "(box => box.top >= 0 && box.bottom <= innerHeight)(document.querySelector('.incomplete').getBoundingClientRect())");
+        await browser.CheckLayoutAsync("removal");
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
+    public async Task Server_that_waits_to_be_added_refers_to_the_members()
+    {
+        using var group = new HostGroup(output, size: 2, members: 1);
+        var (member, waiting) = (group["n1"], group["n2"]);
+        await group.StartAsync();
+        waiting.Reconfigure($$"""
+            {{waiting.Options.Configuration}}
+            raft.servers = [{ id = n1, address = "{{group.Addresses[0]}}" }]
+            host.http-addresses.n1 = "{{member.Options.Http}}"
+            """);
+        waiting.Start();
+        await group.EventuallyAsync(async () => Assert.Equal(200, (await waiting.Client.GetPathAsync("/status")).Status));
+        await using var browser = await DashboardBrowser.OpenAsync(waiting.Options.Http);
+
+        await browser.AwaitTextAsync("#summary", "n2 is not a member yet");
+        await browser.AwaitAsync($"document.querySelector('#summary a')?.href.startsWith('{member.Options.Http}')");
+        Assert.Empty(await browser.TextsAsync("#add"));
+        var refusal = await waiting.Client.AdministerAsync(HttpMethod.Put, "/members/n2?address=127.0.0.1:1");
+        Assert.Contains("send the request to a member", refusal.Text, Ordinal);
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
     public async Task Log_of_a_restarted_server_is_not_charted_as_traffic()
     {
         using var group = new HostGroup(output);
@@ -187,6 +238,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
         using var http = new HttpClient();
         await PutAsync(Uri.EscapeDataString(large), Encoding.UTF8.GetBytes(large));
         await PutAsync("code&ttl-ms=600000", "1234"u8.ToArray());
+        await PutAsync("long&ttl-ms=216000000", []);
         await PutAsync("raw%FF", [0xFF, 0]);
         await using var browser = await DashboardBrowser.OpenAsync(root);
 
@@ -201,7 +253,8 @@ public sealed class DashboardTests(ITestOutputHelper output)
 
         // The large key ends its page, so the cursor is large too.
         await browser.ClickAsync("Next page");
-        Assert.Matches(@"^code\s+1234\s+(9|10) min\s", await browser.AwaitTextAsync("#items", "code"));
+        Assert.Matches(@"^code\s+1234\s+(9\.\d|10) min\s+until [-\d]{10} [:\d]{8} UTC\s", await browser.AwaitTextAsync("#items", "code"));
+        Assert.Contains("2.5 days", await browser.TextAsync("#items tr:nth-child(2)"), Ordinal);
         Assert.Matches(@"^raw%FF\s+not UTF-8.*\s+/wA=[\s\S]+unlimited", await browser.TextAsync("#items tr:last-child"));
         await browser.TypeAsync("[name=prefix]", Markup);
         await browser.ClickAsync("Find");

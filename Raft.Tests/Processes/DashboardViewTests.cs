@@ -169,6 +169,56 @@ public sealed class DashboardViewTests
     }
 
     [BrowserFact]
+    [Trait("Category", ProcessGroup.Smoke)]
+    public async Task Copied_link_leads_to_the_previous_page_and_Back_returns_to_the_same_row()
+    {
+        await using var app = await StartAsync();
+        await app.ApplyAsync(Enumerable.Range(100, 100).Select(static number => new Write($"k{number}", "v")));
+        await using var browser = await DashboardBrowser.OpenAsync(app.Root, "data.html?view=rows&table=Notes");
+        await browser.Page.SetViewportAsync(DashboardBrowser.Phone);
+        foreach (var first in (string[])["k124", "k149", "k174"])
+        {
+            await browser.ClickAsync("Next page");
+            await browser.AwaitTextAsync("#items tr:first-child", first);
+        }
+
+        var copied = browser.Page.Url[app.Root.ToString().Length..];
+        await browser.GoToAsync("data.html");
+        await browser.GoToAsync(copied);
+        await browser.AwaitTextAsync("#items tr:first-child", "k174");
+        await browser.ClickAsync("Previous page");
+        await browser.AwaitTextAsync("#items tr:first-child", "k149");
+
+        await browser.Page.EvaluateExpressionAsync("scrollTo(0, document.body.scrollHeight)");
+        var position = await browser.EvaluateAsync<int>("Math.round(scrollY)");
+        await browser.ClickAsync("History", "#items tr:last-child");
+        await browser.AwaitTextAsync("#items", "Write");
+        await browser.Page.EvaluateExpressionAsync("history.back()");
+        await browser.AwaitAsync($"Math.round(scrollY) === {position} && document.activeElement.matches('tr:last-child a')");
+        Assert.True(position > 0);
+
+        // Without its fragment, a link cannot know the previous page.
+        await browser.GoToAsync(copied.Split('#')[0]);
+        await browser.AwaitTextAsync("#items tr:first-child", "k174");
+        Assert.Equal(["First page", "Next page"], await browser.TextsAsync("#pages a"));
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
+    public async Task Last_row_of_a_page_of_a_history_shows_what_changed_and_a_large_snapshot_why_it_is_not_shown()
+    {
+        await using var app = await StartAsync();
+        await app.ApplyAsync(Enumerable.Range(1, 30).Select(static number => new Count("tea", number)));
+        await app.PersistAsync("diary", "text", snapshotLength: 2_000_000);
+        await using var browser = await DashboardBrowser.OpenAsync(app.Root, "data.html?view=history&table=Stock&key=tea");
+
+        await browser.AwaitTextAsync("#items tr:last-child", "5 -> 6");
+        await browser.GoToAsync("data.html?group=entities&view=snapshots&id=diary");
+        await browser.AwaitTextAsync("#items", "Not shown, because it is too large");
+        browser.AssertNoErrors();
+    }
+
+    [BrowserFact]
     public async Task Filter_that_was_not_submitted_is_discarded_when_a_link_loads_the_list()
     {
         await using var app = await StartAsync();

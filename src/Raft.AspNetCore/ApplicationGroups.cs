@@ -61,7 +61,7 @@ internal sealed class ApplicationGroups
 
     public IReadOnlyList<StartedServer> Servers => [.. All.Select(static group => group.Server)];
 
-    public string[] ShownSections => _settings.ShownSections;
+    public EndpointSettings Settings => _settings;
 
     /// <inheritdoc cref="EndpointSettings.MapsKeys" />
     public bool HostMapsKeys => _settings.MapsKeys;

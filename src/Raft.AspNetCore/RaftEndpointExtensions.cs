@@ -73,10 +73,10 @@ public static class RaftEndpointExtensions
             TableEndpoints.Map(groupRoutes, groups.DataOf);
             EntityEndpoints.Map(groupRoutes, groups.DataOf);
             EffectEndpoints.Map(groupRoutes, groups.DataOf);
-            SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.ShownSections);
+            SettingsEndpoint.Map(groupRoutes, groups.SystemOf, groups.Settings.ShownSections);
         }
 
-        ClusterEndpoints.Map(all, () => groups.Servers, groups.KindOf);
+        ClusterEndpoints.Map(all, () => groups.Servers, groups.KindOf, groups.Settings);
         BackupEndpoints.Map(all, _ => groups.Backups);
         ArchiveEndpoints.Map(all, () => groups.Backups.Archive);
         DashboardPage.Map(all.WithRequiredRole(Role.None, Role.Operate), access.TryChallengeAsync);

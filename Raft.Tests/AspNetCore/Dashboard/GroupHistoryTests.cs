@@ -83,4 +83,31 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
         history.Tell(GetHistory.Instance, TestActor);
         Assert.Null(ExpectMsg<GroupHistory>().Leader);
     }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public void After_its_own_pause_a_leader_blames_only_a_follower_that_stays_silent()
+    {
+        var (n1, n2, n3) = (new ServerId("n1"), new ServerId("n2"), new ServerId("n3"));
+        var raft = CreateTestProbe();
+        var time = new FakeTimeProvider();
+        var history = Sys.ActorOf(Props.Create(() => new HistoryActor("kv", n1, raft, time)));
+        raft.ExpectMsg<Observe>();
+
+        time.Advance(TimeSpan.FromSeconds(25.5));
+        history.Tell(new HeartbeatFailed("kv", n1, n2, TimeSpan.FromSeconds(25)), raft);
+        history.Tell(new HeartbeatFailed("kv", n1, n3, TimeSpan.FromSeconds(25)), raft);
+        history.Tell(new HeartbeatResumed("kv", n1, n2), raft);
+        const string Paused = "this server, n1, was paused or got no CPU time for 25 s";
+        Assert.Equal([Paused], ReadEvents());
+        time.Advance(TimeSpan.FromSeconds(2));
+
+        AwaitAssert(() => Assert.Equal(["n3 stopped responding", Paused], ReadEvents()), TimeSpan.FromSeconds(30));
+
+        IEnumerable<string> ReadEvents()
+        {
+            history.Tell(GetHistory.Instance, TestActor);
+            return ExpectMsg<GroupHistory>().Events.Select(static groupEvent => groupEvent.Text);
+        }
+    }
 }

@@ -16,6 +16,9 @@ internal sealed record GroupSample(DateTimeOffset Time, long CommitIndex, long T
 
     /// <summary>The rate of commits since the previous sample; null unless one leader reported both in one term.</summary>
     public double? EntriesPerSecond { get; init; }
+
+    /// <summary>For how long this server was paused until <see cref="Time"/>; null if it ran.</summary>
+    public TimeSpan? Pause { get; init; }
 }
 
 /// <summary>An event shown on the dashboard.</summary>
@@ -61,8 +64,13 @@ internal sealed record GroupHistory(
             };
         }
 
-        return this with { Samples = (Samples.Count < MaxSamples ? Samples : Samples.RemoveAt(0)).Add(sample) };
+        return Add(sample);
     }
+
+    /// <summary>Returns the history with a period added in which this server has observed nothing.</summary>
+    public GroupHistory RecordPause(ServerId self, TimeSpan pause, DateTimeOffset now) =>
+        Add(new GroupSample(now, Own?.CommitIndex ?? 0, Own?.Term ?? 0, Leader: null, Times: null) { Pause = pause })
+            .Add(new GroupEvent(now, $"this server, {self}, was paused or got no CPU time for {pause.TotalSeconds:0} s", true));
 
     /// <summary>Returns the history with an event added, if the observation is relevant to operators.</summary>
     public GroupHistory Record(RaftObservation observed, DateTimeOffset now)
@@ -87,13 +95,14 @@ internal sealed record GroupHistory(
                 ($"failed to send the snapshot to {failed.Peer}", true),
             _ => null,
         };
-        return line is not { } description ? this
-            : this with
-            {
-                Events = (Events.Count < MaxEvents ? Events : Events.RemoveAt(Events.Count - 1))
-                    .Insert(0, new GroupEvent(now, description.Text, description.IsWarning)),
-            };
+        return line is { } description ? Add(new GroupEvent(now, description.Text, description.IsWarning)) : this;
     }
+
+    private GroupHistory Add(GroupSample sample) =>
+        this with { Samples = (Samples.Count < MaxSamples ? Samples : Samples.RemoveAt(0)).Add(sample) };
+
+    private GroupHistory Add(GroupEvent added) =>
+        this with { Events = (Events.Count < MaxEvents ? Events : Events.RemoveAt(Events.Count - 1)).Insert(0, added) };
 
     private static string Describe(Server server) =>
         server.Suffrage == Suffrage.Voter ? server.Id.Value : $"{server.Id} (nonvoter)";

@@ -17,11 +17,22 @@ internal sealed record GetHistory
 internal sealed class HistoryActor : ReceiveActor, IWithTimers
 {
     private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PulseInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(2);
+
+    // After a pause, the node needs a moment to hear from the others again.
+    private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(2);
 
     private readonly string _group;
     private readonly ServerId _self;
     private readonly IActorRef _raft;
     private readonly List<IActorRef> _waiting = [];
+    private readonly TimeProvider _time;
+
+    // The followers that seem silent just after a pause of this server, which is the likelier cause.
+    private readonly Dictionary<ServerId, HeartbeatFailed> _doubted = [];
+    private long _ranAt;
+    private long? _resumedAt;
     private GroupHistory _history = GroupHistory.Empty;
     private DateTimeOffset _lastLeaderStatusAt;
 
@@ -35,12 +46,15 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         _group = group;
         _self = self;
         _raft = raft;
+        _time = time;
+        _ranAt = time.GetTimestamp();
+        Receive<Pulse>(_ => ConfirmDoubted());
         Receive<Tick>(_ =>
         {
             RefreshStatus(time.GetUtcNow());
             Timers.StartSingleTimer(SampleDue.Instance, SampleDue.Instance, RefreshTimeout);
         });
-        Receive<SampleDue>(_ => _history = _history.Record(time.GetUtcNow()));
+        Receive<SampleDue>(_ => _history = IsSettling ? _history : _history.Record(time.GetUtcNow()));
         Receive<GetHistory>(_ =>
         {
             // Refresh the status before responding, but do not wait long for an unresponsive leader.
@@ -58,17 +72,62 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
             RespondToAll();
         });
         Receive<RefreshTimedOut>(_ => RespondToAll());
-        Receive<RaftObservation>(observed => _history = _history.Record(observed, time.GetUtcNow()));
+        Receive<RaftObservation>(OnObserved);
     }
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private bool IsSettling => _resumedAt is { } resumedAt && _time.GetElapsedTime(resumedAt) < SettlingTime;
+
+    /// <inheritdoc />
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        // Any message may be the first after a pause.
+        var idle = _time.GetElapsedTime(_ranAt);
+        _ranAt = _time.GetTimestamp();
+        if (idle >= PulseInterval + MinPause)
+        {
+            _history = _history.RecordPause(_self, idle - (PulseInterval / 2), _time.GetUtcNow());
+            _resumedAt = _ranAt;
+        }
+
+        return base.AroundReceive(receive, message);
+    }
 
     /// <inheritdoc />
     protected override void PreStart()
     {
         _raft.Tell(new Observe(Self));
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, GroupHistory.Interval);
+        Timers.StartPeriodicTimer(Pulse.Instance, Pulse.Instance, PulseInterval);
+    }
+
+    private void OnObserved(RaftObservation observed)
+    {
+        if (observed is HeartbeatFailed failed && IsSettling)
+        {
+            _doubted[failed.Follower] = failed;
+        }
+        else if (observed is not HeartbeatResumed resumed || !_doubted.Remove(resumed.Follower))
+        {
+            _history = _history.Record(observed, _time.GetUtcNow());
+        }
+
+        // Only a leader learns that a follower is back.
+        if (observed is LeaderChanged)
+        {
+            _doubted.Clear();
+        }
+    }
+
+    private void ConfirmDoubted()
+    {
+        if (!IsSettling)
+        {
+            _history = _doubted.Values.Aggregate(_history, (history, failed) => history.Record(failed, _time.GetUtcNow()));
+            _doubted.Clear();
+        }
     }
 
     private void RefreshStatus(DateTimeOffset now)
@@ -107,6 +166,11 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         Timers.Cancel(RefreshTimedOut.Instance);
         _waiting.ForEach(requester => requester.Tell(_history));
         _waiting.Clear();
+    }
+
+    private sealed record Pulse
+    {
+        public static Pulse Instance { get; } = new();
     }
 
     private sealed record RefreshTimedOut

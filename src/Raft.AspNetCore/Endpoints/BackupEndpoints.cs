@@ -3,6 +3,7 @@ using Raft.Actors.Client;
 using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
+using Raft.Hosting.Health;
 using Raft.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
@@ -68,10 +69,20 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
             {
                 ConfigurationRefused refused => (StatusCodes.Status409Conflict, refused.Reason),
                 { Outcome: RaftOutcome.Unknown } => (StatusCodes.Status504GatewayTimeout, failure.Message),
-                _ => (StatusCodes.Status503ServiceUnavailable, failure.Message),
+                _ => (StatusCodes.Status503ServiceUnavailable, await FindOutageAsync(context) ?? failure.Message),
             };
             await JsonResponse.ErrorAsync(context, status, reason, failure.Outcome);
         }
+    }
+
+    /// <summary>Says why a group has no leader. After lost disks, the remedy is a recovery or a restore, and not init.</summary>
+    private static async Task<string?> FindOutageAsync(HttpContext context)
+    {
+        var cluster = await ClusterEndpoints.SurveyAsync(
+            ApplicationGroups.ServersOf(context.RequestServices), context.RequestAborted);
+        return cluster.Groups.RemoveAll(static group => group.Leader is not null) is [_, ..] leaderless
+            ? $"init changed nothing, because it needs a leader. The verdict is {new ClusterHealth(leaderless).Verdict}"
+            : null;
     }
 
     private async Task CancelRestoreAsync(HttpContext context)

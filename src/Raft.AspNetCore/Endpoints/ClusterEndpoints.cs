@@ -26,16 +26,24 @@ internal static class ClusterEndpoints
     ];
 
     public static void Map(
-        IEndpointRouteBuilder routes, Func<IReadOnlyList<StartedServer>> resolve, Func<StartedServer, string> kindOf)
+        IEndpointRouteBuilder routes, Func<IReadOnlyList<StartedServer>> resolve, Func<StartedServer, string> kindOf,
+        EndpointSettings settings)
     {
-        routes.MapGet("/cluster", context => ShowAsync(context, resolve()));
+        routes.MapGet("/cluster", context => ShowAsync(context, resolve(), settings));
         routes.MapGet("/groups", context => JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
             Groups = resolve().Select(server => new { Name = server.Settings.Group, Kind = kindOf(server) }),
         }));
     }
 
-    private static async Task ShowAsync(HttpContext context, IReadOnlyList<StartedServer> servers)
+    public static async Task<ClusterHealth> SurveyAsync(IEnumerable<StartedServer> servers, CancellationToken aborted)
+    {
+        var surveys = await Task.WhenAll(servers.Select(server =>
+            ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, aborted)));
+        return new([.. surveys.SelectMany(static survey => survey.Groups)]);
+    }
+
+    private static async Task ShowAsync(HttpContext context, IReadOnlyList<StartedServer> servers, EndpointSettings settings)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
         target.AllowOnly("group");
@@ -49,9 +57,7 @@ internal static class ClusterEndpoints
             throw new RequestRefusedException(StatusCodes.Status404NotFound, reason);
         }
 
-        var surveys = await Task.WhenAll(selected.Select(server =>
-            ClusterHealth.SurveyAsync(server.System, server.Settings.Group, StatusTimeout, context.RequestAborted)));
-        var cluster = new ClusterHealth([.. surveys.SelectMany(static survey => survey.Groups)]);
+        var cluster = await SurveyAsync(selected, context.RequestAborted);
         var local = selected.ConvertAll(static server => new ServerHealth(server.System, server.Settings.Group));
         var checks = cluster.State == ClusterHealth.Healthy ? AllLocalChecks : ChecksWithoutNode;
         var keyCheck = local[0].FindKeyProblemAsync(StatusTimeout, context.RequestAborted);
@@ -70,7 +76,7 @@ internal static class ClusterEndpoints
             Server = self.Value,
             NeededBy = cluster.FindGroupsThatNeed(self).Select(static group => group.Name),
             KeyProblem = await keyCheck,
-            Groups = cluster.Groups.Select(Show),
+            Groups = cluster.Groups.Select(group => Show(group, settings)),
         });
     }
 
@@ -90,7 +96,7 @@ internal static class ClusterEndpoints
                 : null;
     }
 
-    private static object Show(GroupHealth group) => new
+    private static object Show(GroupHealth group, EndpointSettings settings) => new
     {
         group.Name,
         group.Tolerance,
@@ -104,10 +110,11 @@ internal static class ClusterEndpoints
         Archive = ArchiveEndpoints.Show(
             group.Leader?.Archive
                 ?? group.Members.Select(static member => member.Status?.Archive).MinBy(static archive => archive?.Lag)),
-        Members = group.Members.Select(static member => new
+        Members = group.Members.Select(member => new
         {
             Id = member.Server.Id.Value,
             member.Server.Address,
+            Page = group.Leader is { } leader ? settings.DashboardUrlOf(member.Server, leader.Configuration) : null,
             Votes = member.Server.Suffrage == Suffrage.Voter,
             State = GroupHealth.NameOf(member.State),
             member.Status?.LastLogTerm,

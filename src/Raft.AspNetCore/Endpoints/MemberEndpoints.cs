@@ -193,8 +193,24 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
             WriteOkAsync(context, View(changed.Index, changed.Configuration, isCommitted: true, [])),
         GatewayResponse.Replied { Reply: LeadershipTransferred transferred } =>
             WriteOkAsync(context, new { Leader = transferred.LeaderId.Value, transferred.Term }),
+        GatewayResponse.Failed { Failure: NotLeader { LeaderId.IsNone: true } failure } => ExplainAsync(context, failure),
         _ => FailureResponse.WriteAsync(context, response, settings),
     };
+
+    /// <summary>A server that waits to be added knows no leader, although the group may have one.</summary>
+    private async Task ExplainAsync(HttpContext context, NotLeader failure)
+    {
+        var deadline = Deadline.After(settings.RequestTimeout);
+        var response = await gateway.AskLocalAsync(new GetStatus(), deadline, context.RequestAborted);
+        if (response is GatewayResponse.Replied { Reply: RaftStatus own } && !own.Configuration.Contains(own.ServerId))
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable,
+                $"{own.ServerId} is not a member of {own.Group}, so it knows no leader; send the request to a member");
+        }
+
+        await FailureResponse.WriteAsync(context, failure, settings);
+    }
 
     private static Task WriteOkAsync(HttpContext context, object body) =>
         JsonResponse.WriteAsync(context, StatusCodes.Status200OK, body);

@@ -73,7 +73,13 @@ internal static class TableEndpoints
         }
 
         var page = await ReadAsync<ChangeView>(request, query);
-        var changes = page.Items.Select((change, position) => change.CompareWith(page.Items.ElementAtOrDefault(position + 1)));
+
+        // The page's last change is compared with the first of the next page.
+        var older = page is { Items.Count: > 0, Next: { } next }
+            ? (await request.OnlyGroup.ReadAsync<ChangeView>(query with { After = next, Limit = 1 }, request.Aborted)).Items
+            : [];
+        var changes = page.Items.Select(
+            (change, position) => change.CompareWith(page.Items.ElementAtOrDefault(position + 1) ?? older.FirstOrDefault()));
         return new { Changes = changes, page.Reach, Cursor = DataRequest.Format(page.Next) };
     }
 

@@ -8,7 +8,12 @@ const eventsLink = (content, { group }, id) => link(content, { group, view: 'eve
 
 const snapshotsLink = ({ group }, id) => link('Snapshots', { group, view: 'snapshots', id });
 
-const payload = (item, size) => item.payload == null ? detail(`${size} of serializer ${item.serializer}`) : text(item.payload);
+function payload({ payload: json, parts = 1, bytes: size, serializer }) {
+  if (json != null) return text(json);
+  return detail(parts > 1
+    ? `Not shown, because it is too large: it is stored in ${parts} parts.`
+    : `Not shown, because it is not JSON: ${size == null ? 'data' : bytes(size)} of serializer ${serializer}.`);
+}
 
 const overview = {
   filters: { match: 'Part of the ID' },
@@ -35,7 +40,7 @@ const events = {
     Time: event => date(event.time, { hasMilliseconds: true }),
     Tags: event => event.tags.join(', ') || null,
     Manifest: event => [...new Set([event.manifest, event.adapterManifest])].filter(Boolean).join(', ') || null,
-    Payload: event => payload(event, bytes(event.bytes)),
+    Payload: payload,
   }),
 };
 
@@ -51,7 +56,7 @@ const snapshots = {
     Number: snapshot => digits(snapshot.number),
     Time: snapshot => date(snapshot.time, { hasMilliseconds: true }),
     Manifest: snapshot => snapshot.manifest || null,
-    Payload: snapshot => payload(snapshot, `${snapshot.parts} parts`),
+    Payload: payload,
   }),
 };
 

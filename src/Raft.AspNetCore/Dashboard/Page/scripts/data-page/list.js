@@ -44,7 +44,7 @@ function items(route, page) {
 function pageLinks({ parameters, cursors }, page) {
   return h('nav', { id: 'pages', 'aria-label': 'Pages' },
     cursors.length > 1 && link('First page', parameters),
-    cursors.length > 0 && link('Previous page', parameters, { cursors: cursors.slice(0, -1) }),
+    cursors.length > 0 && cursors.at(-2) !== null && link('Previous page', parameters, { cursors: cursors.slice(0, -1) }),
     page?.cursor && link('Next page', parameters, { cursors: [...cursors, page.cursor] }));
 }
 

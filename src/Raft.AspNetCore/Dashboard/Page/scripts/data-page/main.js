@@ -109,15 +109,15 @@ function content() {
 function describePage() {
   const groups = catalog.value?.map(group => group.name) ?? [];
   const group = route?.group ?? readLocation().parameters.group;
-  const denial = findDenial([catalog, list, survey]);
+  const resources = [catalog, list, survey];
   return {
     title: `${group ?? 'Raft'}: data`,
     body: [
       header({ page: 'Data', group, groups }),
       h('div', { id: 'trouble', role: 'alert' },
         resourceNotice(catalog, 'the groups') || (survey.isStale && resourceNotice(survey, 'the verdict'))),
-      signInForm({ denial, reload: restart }),
-      route && !denial && content(),
+      signInForm({ resources, reload: restart }),
+      route && !findDenial(resources) && content(),
     ],
   };
 }

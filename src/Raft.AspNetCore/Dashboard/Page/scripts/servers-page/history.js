@@ -6,6 +6,7 @@ import { lineChart, xOf } from './chart.js';
 const colors = ['#4c8dff', '#f0a04b', '#3fb37f', '#c678dd', '#e06c75', '#56b6c2', '#b8a13a'];
 // A little more than the interval of the samples, so that their bars overlap.
 const barMs = 5100;
+const pauseColor = '#6b5b4b';
 
 const rounded = value => value.toFixed(value < 10 ? 1 : 0);
 
@@ -19,17 +20,27 @@ function leaders(samples, period) {
   const bar = ({ time, leader }) =>
     h('rect', { key: time, x: xOf(period, time - barMs), width, height: 1, fill: colorOf(leader) },
       h('title', null, `${clock(time)}: ${leader}`));
-  const swatch = name =>
-    h('svg', { viewBox: '0 0 1 1', 'aria-hidden': 'true' }, h('rect', { width: 1, height: 1, fill: colorOf(name) }));
+  // A pause also costs the samples just before and after it.
+  const pauses = samples.filter(sample => sample.pausedMs);
+  const pauseBar = ({ time, pausedMs }) => h('rect', {
+    key: time,
+    x: xOf(period, time - pausedMs - barMs),
+    width: xOf(period, period.from + pausedMs + 2 * barMs),
+    height: 1,
+    fill: pauseColor,
+  });
+  const swatch = fill => h('svg', { viewBox: '0 0 1 1', 'aria-hidden': 'true' }, h('rect', { width: 1, height: 1, fill }));
   const label = 'Leader over time';
   return [
     h('h3', null, 'Leaders'),
     h('div', { class: 'plot' },
       h('svg', { id: 'leaders', role: 'img', 'aria-label': label, viewBox: '0 0 100 1', preserveAspectRatio: 'none' },
-        led.map(bar)),
+        pauses.map(pauseBar), led.map(bar)),
       h('p', { id: 'leader-names', class: 'legend' },
-        names.map(name => h('span', { key: name }, swatch(name), name)),
-        samples.slice(1).some(sample => !sample.leader) && h('span', null, '(grey: no leader)'))),
+        names.map(name => h('span', { key: name }, swatch(colorOf(name)), name)),
+        pauses.length > 0 && h('span', null, swatch(pauseColor), 'this server was paused'),
+        samples.slice(1).some(sample => !sample.leader && !sample.pausedMs)
+          && h('span', null, '(grey: this server knew no leader)'))),
   ];
 }
 

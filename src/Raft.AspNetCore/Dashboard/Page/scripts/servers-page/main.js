@@ -4,11 +4,11 @@ import { header } from '../shared/layout.js';
 import { mount } from '../shared/page.js';
 import { request } from '../shared/request.js';
 import { Resource, resourceNotice } from '../shared/resource.js';
-import { findDenial, signInForm } from '../shared/sign-in.js';
+import { signInForm } from '../shared/sign-in.js';
 import { readSurvey, surveyPolling } from '../shared/survey.js';
 import { groupPath } from '../shared/urls.js';
 import { historySection } from './history.js';
-import { membersSection } from './members.js';
+import { memberLinks, membersSection } from './members.js';
 import { reconcile, signatureOf } from './reconcile.js';
 import { serverSection } from './server.js';
 import { verdictSection } from './verdict.js';
@@ -33,8 +33,12 @@ function summarize(group) {
   const { leader, server, term } = group;
   const source = `Served by ${server ?? 'a server'}.`;
   if (group.wasRemoved) {
-    return `${server} was removed from the group and no longer receives updates. Open the dashboard of a member: `
-      + `${group.members.map(member => member.id).join(', ')}. You can add ${server} back from there.`;
+    return [`${server} was removed from the group and no longer receives updates. Open the dashboard of a member: `,
+      memberLinks(group.members, group), `. You can add ${server} back from there.`];
+  }
+  if (group.awaitedMembers) {
+    return [`${server} is not a member yet. Add it on the dashboard of a member: `,
+      memberLinks(group.awaitedMembers, group), '.'];
   }
   if (group.isStale) return `The current leader is unknown. ${source}`;
   return leader
@@ -45,6 +49,7 @@ function summarize(group) {
 function titleOf(group) {
   if (group.isStale) return 'out of date';
   if (group.wasRemoved) return `${group.server} was removed`;
+  if (group.awaitedMembers) return `${group.server} is not a member`;
   return group.leader ? `leader ${group.leader}` : 'no leader';
 }
 
@@ -57,7 +62,7 @@ function describePage() {
     body: [
       header({ page: 'Servers', group: name, groups }),
       h('div', { id: 'trouble', role: 'alert' }, resourceNotice(status, 'the status')),
-      signInForm({ denial: findDenial([status]), isReadOnly: group?.mayOperate === false, reload }),
+      signInForm({ resources: [status], isReadOnly: group?.mayOperate === false, reload }),
       group && h('main', { id: 'main', class: group.isStale ? 'servers stale' : 'servers' },
         verdictSection(group, survey, summarize(group)),
         membersSection(group),

@@ -5,11 +5,19 @@ import { table } from '../shared/layout.js';
 import { query } from '../shared/urls.js';
 import { addMemberForm, memberButtons, removedMemberStatuses } from './membership.js';
 
-function serverCell(member, group) {
-  const { id, page, address, software, build } = member;
+function memberLink({ id, page }, group) {
   const href = page && id !== group.server && new URL(query({ group: group.group }), page).href;
+  return href ? h('a', { href, title: `Dashboard of ${id}` }, id) : id;
+}
+
+/** Links to the dashboards of members. If a URL is unknown, it gives the server's address. */
+export const memberLinks = (members, group) => members.filter(member => member.id !== group.server).map((member, position) =>
+  [position > 0 && ', ', memberLink(member, group), !member.page && ` (${member.address.split('@').at(-1)})`]);
+
+function serverCell(member, group) {
+  const { address, software, build } = member;
   return [
-    href ? h('a', { href, title: `Dashboard of ${id}` }, id) : id,
+    memberLink(member, group),
     h('small', null, address, software && `, version ${software.split('+')[0]}`),
     build && h('small', null, `${build.build.replace(/\+\w+/, '')}, ${build.runtime}`),
   ];
@@ -50,7 +58,7 @@ function contactCell(member, group) {
 }
 
 export function membersSection(group) {
-  const mayOperate = group.mayOperate && !group.wasRemoved;
+  const mayOperate = group.mayOperate && !group.wasRemoved && !group.awaitedMembers;
   const columns = [
     { title: 'Server', cell: member => serverCell(member, group) },
     { title: 'Role', cell: member => roleCell(member, group), classOf: member => roleClass(member, group) },

@@ -1,5 +1,5 @@
 // The controls that change the group's members or its leader.
-import { Action, actionButton, actionStatus, done } from '../shared/action.js';
+import { Action, actionButton, actionStatus, done, incomplete } from '../shared/action.js';
 import { confirm } from '../shared/confirm.js';
 import { h } from '../shared/dom.js';
 import { request } from '../shared/request.js';
@@ -31,13 +31,28 @@ async function findConfigurationIndex(group) {
   return index;
 }
 
-function run(action, group, { verb, question, method = 'POST', path, parameters, pending, result }) {
+// A change concerns one group, but a server stops in all of them at once. `suffrage` is what it has in this group now.
+async function findDifferences(group, id, suffrage) {
+  const differences = await Promise.all((group.groups ?? []).filter(name => name !== group.group).map(async name => {
+    const { servers } = await request('GET', groupPath(name, 'members'), {}).catch(() => ({}));
+    if (!servers) return `Failed to read the members of ${name}.`;
+    const other = servers.find(server => server.id === id)?.suffrage ?? null;
+    if (other === suffrage) return null;
+    return other ? `In ${name}, ${id} is still a ${other}.` : `In ${name}, ${id} is not a member.`;
+  }));
+  return differences.filter(Boolean);
+}
+
+function run(action, group, { id, verb, question, method = 'POST', path, parameters, pending, result, suffrage }) {
   return action.run(async report => {
     if (!await confirm(question, verb)) return null;
     report(pending);
     const previous = path === 'leader' ? null : await findConfigurationIndex(group);
     await request(method, groupPath(group.group, path), { parameters: { ...parameters, previous }, timeoutMs });
-    return done(result);
+    const differences = path === 'leader' ? [] : await findDifferences(group, id, suffrage);
+    return differences.length === 0
+      ? done(result)
+      : incomplete(`${result} That changed only ${group.group}. ${differences.join(' ')} Each group has its own page.`);
   });
 }
 
@@ -58,6 +73,7 @@ function changesOf({ id, votes, role }, group) {
       path: `${memberPath(id)}/demote`,
       pending: `Demoting ${id}…`,
       result: `${id} was demoted.`,
+      suffrage: 'nonvoter',
     },
     !votes && role === 'follower' && {
       verb: 'Promote',
@@ -65,6 +81,7 @@ function changesOf({ id, votes, role }, group) {
       path: `${memberPath(id)}/promote`,
       pending: `Promoting ${id}…`,
       result: `${id} was promoted.`,
+      suffrage: 'voter',
     },
     !isLastVoter && {
       verb: 'Remove',
@@ -73,6 +90,7 @@ function changesOf({ id, votes, role }, group) {
       path: memberPath(id),
       pending: `Removing ${id}…`,
       result: `${id} was removed.`,
+      suffrage: null,
     },
   ].filter(Boolean);
 }
@@ -82,7 +100,7 @@ export function memberButtons(member, group) {
   const button = change => actionButton(action, change.verb, {
     'aria-label': `${change.verb}: ${member.id}`,
     disabled: isLocked(group),
-    onclick: () => run(action, group, change),
+    onclick: () => run(action, group, { ...change, id: member.id }),
   });
   return [h('div', { class: 'toolbar' }, changesOf(member, group).map(button)), actionStatus(action)];
 }
@@ -97,6 +115,7 @@ function add(form, group) {
   const address = form.elements['new-address'].value.trim();
   const existing = group.members.find(member => member.id === id);
   return run(addition, group, {
+    id,
     verb: existing ? 'Change' : 'Add',
     question: existing
       ? `${id} is already a member of ${group.group}, at ${existing.address}. Make it a voter at ${address}?`
@@ -106,6 +125,7 @@ function add(form, group) {
     parameters: { address },
     pending: `Waiting up to 90 s for ${id} at ${address} to catch up…`,
     result: `${id} is a voter at ${address}.`,
+    suffrage: 'voter',
   });
 }
 

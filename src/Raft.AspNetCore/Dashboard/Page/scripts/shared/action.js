@@ -54,7 +54,8 @@ function reveal(notice) {
 /** Shows an action's state. Put it next to the action's controls. */
 export function actionStatus(action, props) {
   const { state, text, time } = action.status ?? {};
-  return h('div', { role: 'status', ...props }, state && h('p', { key: state, class: `notice ${state}`, whenAdded: reveal },
+  const classes = `notice ${state}${time ? ' result' : ''}`;
+  return h('div', { role: 'status', ...props }, state && h('p', { key: state, class: classes, whenAdded: reveal },
     time && h('strong', null, `${headings[state]} at ${clock(time)}. `),
     text,
     time && h('button', { type: 'button', class: 'link', onclick: () => action.dismiss() }, 'Dismiss')));

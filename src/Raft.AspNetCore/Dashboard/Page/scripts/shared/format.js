@@ -13,11 +13,12 @@ export function bytes(size) {
   return `${size.toFixed(size < 10 && unit > 0 ? 1 : 0)} ${units[unit]}`;
 }
 
-/** A duration in the largest unit of which it has at least two. */
+/** A duration in the largest unit of which it has at least two. Below ten of those, it has a decimal. */
 export function duration(milliseconds) {
   const units = [['days', 86_400_000], ['h', 3_600_000], ['min', 60_000], ['s', 1000]];
   const [name, size] = units.find(([, length]) => milliseconds >= 2 * length) ?? ['ms', 1];
-  return `${Math.round(milliseconds / size)} ${name}`;
+  const hasDecimal = size > 1000 && milliseconds < 10 * size;
+  return `${Number((milliseconds / size).toFixed(hasDecimal ? 1 : 0))} ${name}`;
 }
 
 /** Ends a message with a full stop. It is not capitalized, because it may begin with an ID. */

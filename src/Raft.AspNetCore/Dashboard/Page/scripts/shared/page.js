@@ -13,6 +13,17 @@ export function mount(describe) {
   redraw();
 }
 
+// The control that had the focus is gone or disabled, as after an action. The keyboard continues as near to it as possible.
+function refocus(ancestors) {
+  ancestors.filter(element => element.isConnected).some(element => {
+    if (!element.hasAttribute('tabindex')) element.tabIndex = -1;
+    element.focus({ preventScroll: true });
+    return document.activeElement === element;
+  });
+}
+
+const ancestorsOf = ({ parentElement: parent }) => parent?.closest('#page') ? [parent, ...ancestorsOf(parent)] : [];
+
 /** Renders the page once the current changes of state are complete. */
 export function redraw() {
   if (isScheduled || !describePage) return;
@@ -21,6 +32,9 @@ export function redraw() {
     isScheduled = false;
     const { title, body } = describePage();
     if (document.title !== title) document.title = title;
+    const focused = document.activeElement;
+    const ancestors = ancestorsOf(focused);
     render(document.getElementById('page'), body);
+    if (document.activeElement !== focused || focused.disabled) refocus(ancestors);
   });
 }

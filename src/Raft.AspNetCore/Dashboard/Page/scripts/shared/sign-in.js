@@ -18,17 +18,31 @@ function explain(denial) {
 /** Returns the error of the first resource that was denied, if any. */
 export const findDenial = resources => resources.find(resource => resource.error?.isDenied)?.error;
 
-/** Shows the form after a `denial`, or if the user may only read. `reload` reads the page again with a new token. */
-export function signInForm({ denial, isReadOnly = false, reload }) {
+/**
+ * Shows the form if one of the `resources` was denied, or if the user may only read. `reload` reads the page again with a new
+ * token.
+ */
+export function signInForm({ resources, isReadOnly = false, reload }) {
+  const denial = findDenial(resources);
   const onsubmit = event => {
     event.preventDefault();
     const form = event.target;
     signIn.run(async report => {
       const token = form.elements.token.value;
       form.reset();
+      const previous = getToken();
       setToken(token);
       report('Signing in…');
       await reload();
+      const refusal = findDenial(resources);
+      if (!refusal) return;
+
+      // A mistyped token must not end the session that the user had.
+      const reason = explain(refusal);
+      if (previous === null) clearToken();
+      else setToken(previous);
+      await reload();
+      throw new Error(reason);
     });
   };
   return h('form', { id: 'login', class: 'card', hidden: !denial && !isReadOnly && !signIn.isRunning, onsubmit },
