@@ -1,6 +1,6 @@
 # Three servers that discover one another and form a group, each with its own container and volume.
 # HTTP is published on ports 8080, 8081 and 8082, on loopback only, because it has no authentication.
-#   docker-compose up --build
+#   docker-compose up --build         # in a script, with Compose v2: docker compose up --build --wait
 #   curl -X PUT --data-binary hello http://127.0.0.1:8080/kv/greeting
 #   docker-compose exec n1 dotnet Raft.Host.dll archive list
 # Start two more servers, which join the group:
@@ -11,11 +11,10 @@
 # Requires docker-compose 1.29 or later.
 version: "3.8"
 
+# Only the service `certificates` builds the image, because several builds of one tag can fail.
 x-node: &node
   image: raftakka-host
-  build:
-    context: .
-    dockerfile: Raft.Host/Dockerfile
+  pull_policy: never
   command: ["node", "--config", "/app/hocon/discovery.conf"]
   restart: unless-stopped
   stop_grace_period: 15s
@@ -27,7 +26,8 @@ x-node: &node
     interval: 5s
     timeout: 5s
     retries: 3
-    start_period: 15s
+    # A new server is healthy only after init.
+    start_period: 120s
 
 x-environment: &environment
   Raft__Group: kv
@@ -59,18 +59,26 @@ services:
     volumes: ["certificates:/certificates", "authority:/authority"]
 
   # Lets the new cluster serve, and remembers that. Servers that later lose their volumes wait for a restore.
+  # It then stays idle, because `up --wait` takes a service that exits for a failure.
   init:
     image: raftakka-host
-    build:
-      context: .
-      dockerfile: Raft.Host/Dockerfile
-    entrypoint: ["sh", "-c"]
-    command: ["[ -e /data/done ] || { dotnet Raft.Host.dll init --wait 300 && touch /data/done; }"]
+    pull_policy: never
+    entrypoint: ["sh", "-ec"]
+    command:
+      - |
+        trap 'exit 0' TERM INT
+        if [ ! -e /data/done ]; then
+          dotnet Raft.Host.dll init --wait 300
+          touch /data/done
+        fi
+        sleep infinity & wait
     network_mode: service:n1
     depends_on: [n1, n2, n3]
     restart: "no"
     healthcheck:
-      disable: true
+      test: ["CMD", "test", "-e", "/data/done"]
+      interval: 5s
+      start_period: 300s
     volumes: ["init:/data"]
 
   n1:

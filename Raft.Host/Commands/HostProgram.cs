@@ -8,7 +8,7 @@ internal static class HostProgram
     /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
     public static Task<int> RunAsync(
         string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter error) =>
-        CreateCommands(environment).RunAsync(arguments is [] ? ["dev"] : arguments, output, error);
+        CreateCommands(environment).RunAsync(CommandLineOf(arguments), output, error);
 
     public static CommandSet CreateCommands(IReadOnlyDictionary<string, string> environment) => new(
         "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. The default command is dev.",
@@ -16,6 +16,14 @@ internal static class HostProgram
         [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment)])
     {
         MoreHelp = MoreHelp(),
+    };
+
+    // In an image without a shell, the chart's raftctl is a '#!' line that names this program, which then gets its path.
+    private static string[] CommandLineOf(string[] arguments) => arguments switch
+    {
+        [] => ["dev"],
+        [var script, .. var rest] when script.EndsWith("/raftctl", StringComparison.Ordinal) => rest is [] ? ["--help"] : rest,
+        _ => arguments,
     };
 
     private static IEnumerable<string> MoreHelp()

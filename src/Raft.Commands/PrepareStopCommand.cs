@@ -10,6 +10,7 @@ namespace Raft.Commands;
 internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter output, CancellationToken cancellationToken)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxWaitForKubernetes = TimeSpan.FromMinutes(2);
 
     // Stopping a server may be the first step of a recovery, so a hook must not wait for ever in a group that stays down.
@@ -22,7 +23,14 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
         var forGood = new Option<bool>("--for-good") { Description = "Remove it from all groups" };
         var statefulSet = CommandHelpers.NonEmpty<string>(
             "--stateful-set", "In a pod: act as --for-good if this StatefulSet was scaled below the pod, but not to zero");
-        var command = new CliCommand("prepare-stop", "Wait until no quorum needs the contacted server") { forGood, statefulSet };
+        var hook = new Option<bool>("--hook")
+        {
+            Description = "In a pod's preStop hook: first let the service drain for 5 s, and write to the container's log",
+        };
+        var command = new CliCommand("prepare-stop", "Wait until no quorum needs the contacted server")
+        {
+            forGood, statefulSet, hook,
+        };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             if (options.UrlsOf(parsed) is not [var url])
@@ -37,10 +45,12 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                     + "To remove a server from one group, use 'member remove'");
             }
 
+            await using var log = parsed.GetValue(hook) ? await OpenContainerLogAsync(parsed.Error()) : null;
+            await Task.Delay(parsed.GetValue(hook) ? DrainTime : TimeSpan.Zero, cancellationToken);
             using var server = options.ServersOf(parsed);
             using var preparing = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var scale = parsed.GetValue(statefulSet) is { } name ? StatefulSetScale.InPod(name) : null;
-            var preparation = new PrepareStopCommand(server, parsed.Output(), preparing.Token)
+            var preparation = new PrepareStopCommand(server, log ?? parsed.Output(), preparing.Token)
                 .PrepareAsync(options, parsed, parsed.GetValue(forGood), scale);
 
             // When all pods stop, the last ones would wait for a quorum that nobody wants any more.
@@ -56,10 +66,28 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                 decision = new Decision(MayStop: false, keyProblem);
             }
 
-            await (decision.MayStop ? parsed.Output() : parsed.Error()).WriteLineAsync(decision.Message);
+            await (log ?? (decision.MayStop ? parsed.Output() : parsed.Error())).WriteLineAsync(decision.Message);
             return decision.MayStop ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
+    }
+
+    /// <summary>Opens the output of the container's first process, because Kubernetes discards that of a hook.</summary>
+    private static async Task<TextWriter?> OpenContainerLogAsync(TextWriter error)
+    {
+        try
+        {
+            return new StreamWriter(File.Open("/proc/1/fd/1", FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+            {
+                AutoFlush = true,
+            };
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The quorum needs the wait more than the log.
+            await error.WriteLineAsync($"failed to open the container's log: {failure.Message}");
+            return null;
+        }
     }
 
     private static async Task<Decision> WaitForShutdownAsync(StatefulSetScale scale, CancellationToken cancellationToken)

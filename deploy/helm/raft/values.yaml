@@ -7,12 +7,13 @@ replicas: 3
 hostImage: raftakka-host:0.5.0
 
 application:
-  # Your own image, based on the ASP.NET Core runtime image. Empty: run Raft.Host.
+  # Your own image, based on the ASP.NET Core runtime image. It needs no shell. Empty: run Raft.Host.
   image: ""
   # The prefix that it passes to MapRaft. It serves HTTP on port 8080.
   path: /raft
 
-# Whether `helm install` runs `raftctl init`. Turn it off if you will restore a backup. An upgrade never runs it.
+# Whether an installation runs `raftctl init`. Turn it off if you will restore a backup. An upgrade runs it only after a
+# failed installation.
 init: true
 
 # Further environment variables, such as Raft__HeartbeatTimeout: 2s. They override those that the chart sets.

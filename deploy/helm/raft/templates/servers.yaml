@@ -53,10 +53,13 @@ spec:
             - sh
             - -ec
             - |
-              {{- if not $isHost }}
+              {{- if $isHost }}
+              printf '#!/bin/sh\nexec dotnet /app/Raft.Host.dll "${@:---help}"\n' > /tools/raftctl
+              {{- else }}
+              # The application's image may have no shell.
               cp -R /app /tools/
+              echo '#!/usr/bin/dotnet /tools/app/Raft.Host.dll' > /tools/raftctl
               {{- end }}
-              printf '#!/bin/sh\nexec dotnet {{ ternary "" "/tools" $isHost }}/app/Raft.Host.dll "${@:---help}"\n' > /tools/raftctl
               chmod +x /tools/raftctl
               if [ -e /data/recover ]; then
                 groups=$(sed s/--force// /data/recover)
@@ -121,32 +124,50 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           lifecycle:
-            # It runs in the background, because the pod gets its DNS name only after this hook.
-            postStart:
-              exec:
-                command:
-                  - sh
-                  - -c
-                  - |
-                    left=$(($(cat /init/until 2> /dev/null || echo 0) - $(date +%s)))
-                    if [ "$Raft__ServerId" = {{ $name }}-0 ] && [ $left -gt 0 ]; then
-                      raftctl init --wait $left > /proc/1/fd/1 2>&1 &
-                    fi
             # The service stops sending requests first. The hook writes to the server's log.
             preStop:
               exec:
+                {{- if $isHost }}
                 command: [sh, -c, "sleep 5; raftctl member prepare-stop --stateful-set {{ $name }} > /proc/1/fd/1 2>&1"]
+                {{- else }}
+                command: [dotnet, /tools/app/Raft.Host.dll, member, prepare-stop, --hook, --stateful-set, {{ quote $name }}]
+                {{- end }}
           volumeMounts:
             - { name: data, mountPath: /data }
             # Without a subPath, renewed certificates reach the running pod.
             - { name: certificates, mountPath: /certificates, readOnly: true }
-            - { name: init, mountPath: /init, readOnly: true }
             - { name: tools, mountPath: /tools, readOnly: true }
             - { name: tools, mountPath: /usr/local/bin/raftctl, subPath: raftctl, readOnly: true }
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.backup.claim }}
             - { name: backups, mountPath: /backups }
             {{- end }}
+        {{- if .Values.init }}
+        # In the first pod, this runs init once for each deadline in the ConfigMap. Otherwise it sleeps.
+        - name: init
+          image: {{ .Values.hostImage }}
+          command:
+            - sh
+            - -c
+            - |
+              trap 'exit 0' TERM
+              while true; do
+                deadline=$(cat /init/until 2> /dev/null || echo 0)
+                left=$((deadline - $(date +%s)))
+                if [ "$Raft__ServerId" = {{ $name }}-0 ] && [ $left -gt 0 ] && [ "$deadline" != "$tried" ]; then
+                  tried=$deadline
+                  dotnet /app/Raft.Host.dll init --wait $left &
+                fi
+                sleep 5 & wait $!
+              done
+          env: *environment
+          resources: { requests: { cpu: 1m, memory: 32Mi }, limits: { memory: 256Mi } }
+          securityContext: *restricted
+          volumeMounts:
+            - { name: certificates, mountPath: /certificates, readOnly: true }
+            - { name: init, mountPath: /init, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+        {{- end }}
       volumes:
         - name: certificates
           secret: { secretName: {{ $name }}, defaultMode: 0440 }
