@@ -66,10 +66,10 @@ public sealed class ArchiveCommandTests : IDisposable
         var begun = await shelf.RequestAsync<RestoreBegun>(new BeginRestore(100, 7));
         await shelf.RequestAsync<RestoreBlockAccepted>(new RestoreBlock(begun.RestoreId, 0, new byte[10]));
 
-        Assert.Contains("shelf", await RunAsync("backup", "cancel-restore"));
+        Assert.Equal("shelf: cancelled the restore\n", await RunAsync("backup", "cancel-restore"));
 
-        Assert.DoesNotContain("shelf", await RunAsync("backup", "cancel-restore"));
-        Assert.Matches("(?s)shelf.*archiveKeepsUntil", await RunAsync("replica", "erase"));
+        Assert.Equal("no restore was in progress\n", await RunAsync("backup", "cancel-restore"));
+        Assert.Matches(@"^shelf: erased .*\nthe log archive keeps .* until at least \d{4}-", await RunAsync("replica", "erase"));
         Assert.Equal(3, await shelf.ReadAsync(new Shelf.Count(Item)));
         await RefuseAsync("unknown", "backup", "cancel-restore", "--group", "unknown");
     }
@@ -94,10 +94,11 @@ public sealed class ArchiveCommandTests : IDisposable
         Assert.Equal("no group was waiting\n", await RunAsync("init", "--ignore-archive", "--force"));
 
         // The predecessor's timeline never expires, so an erasure must not promise a date.
-        var erased = JsonNode.Parse(await RunAsync("replica", "erase"))!;
+        Assert.Contains("until you delete", await RunAsync("replica", "erase"));
+        var erased = JsonNode.Parse(await RunAsync("replica", "erase", "--json"))!;
         Assert.Null(erased["archiveKeepsUntil"]);
         Directory.Delete((string)Assert.Single(erased["archiveKeepsUntilDeleted"]!.AsArray())!, recursive: true);
-        Assert.NotNull(JsonNode.Parse(await RunAsync("replica", "erase"))!["archiveKeepsUntil"]);
+        Assert.NotNull(JsonNode.Parse(await RunAsync("replica", "erase", "--json"))!["archiveKeepsUntil"]);
     }
 
     [Fact]

@@ -62,7 +62,9 @@ public sealed class EntityCommandTests
             var snapshots = await RunAsync(["entity", "snapshots", Ann, .. source]);
             Assert.Equal(11, snapshots.Length);
             Assert.Contains($"{Ann} #0  2027-01-04T12:00:00.000Z  Balance  [0]", snapshots);
-            Assert.Contains($"{Ann} #99  2027-01-04T12:00:00.000Z  Balance  (3 parts of serializer 7)", snapshots);
+            Assert.Contains(
+                $"{Ann} #99  2027-01-04T12:00:00.000Z  Balance  (not shown, because it is too large: 3 parts of serializer 7)",
+                snapshots);
 
             var (code, _, error) = await HostCommands.RunAsync(_environment, ["entity", "events", "nobody", .. source]);
             Assert.True(code == 1 && error.Contains("no entity 'nobody'", Ordinal), error);

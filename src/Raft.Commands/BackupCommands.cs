@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
@@ -84,7 +85,9 @@ internal static class BackupCommands
         var cancel = options.WithRequest(
             new("cancel-restore", "Discard the upload of a restore that was abandoned, and keep the current state") { groups },
             parsed => (HttpMethod.Post, "/restore/cancel" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
-            IdleTimeout);
+            IdleTimeout,
+            static response => response["cancelled"]!.AsArray().Select(static group => $"{group}: cancelled the restore")
+                .DefaultIfEmpty("no restore was in progress"));
         return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore, cancel };
     }
 
@@ -184,7 +187,18 @@ internal static class BackupCommands
         return options.WithRequest(
             new("erase", "Remove deleted data, and the quarantines, from the files of all servers") { groups },
             parsed => (HttpMethod.Post, "/erase" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
-            EraseTimeout);
+            EraseTimeout,
+            Describe);
+
+        static IEnumerable<string> Describe(JsonObject response) =>
+        [
+            .. response["erased"]!.AsArray().Select(static group => $"{group}: erased the deleted data on all servers"),
+            .. response["archiveKeepsUntil"] is { } until
+                ? [$"the log archive keeps that data until at least {((DateTimeOffset)until).UtcDateTime:u}"]
+                : Array.Empty<string>(),
+            .. (response["archiveKeepsUntilDeleted"]?.AsArray() ?? [])
+                .Select(static folder => $"the log archive keeps that data until you delete {folder}"),
+        ];
     }
 
     public static string Query(string[] groups, params (string Name, string? Value)[] parameters) => "?" + string.Join(

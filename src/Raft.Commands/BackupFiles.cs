@@ -135,10 +135,16 @@ internal sealed class BackupFiles(IReadOnlyDictionary<string, string> environmen
         var (folder, key) = SplitObject(url);
         using var store = new EncodedStore(folder.Open(), codec);
         T result = default!;
-        if ((await store.ListAsync(string.Empty, CancellationToken.None)).Any(other => other.Name == key)
-            || !await store.PutAsync(key, async output => result = await write(new BackupWriter(output)), CancellationToken.None))
+        if ((await store.ListAsync(string.Empty, CancellationToken.None)).Any(other => other.Name == key))
         {
             throw new IOException("that name already exists, and a backup never overwrites anything; choose another name");
+        }
+
+        if (!await store.PutAsync(key, async output => result = await write(new BackupWriter(output)), CancellationToken.None))
+        {
+            throw new IOException(
+                "that name already exists, although it was free when the upload began. If a response of the store was lost, it "
+                + "is this backup: check it with 'raftctl backup verify', or choose another name");
         }
 
         return result;

@@ -47,12 +47,14 @@ internal sealed class EntityCommands(ServerOptions options)
             stored.Tags.Count > 0 ? $"tags {string.Join(',', stored.Tags)}" : null,
             stored.Manifest,
             stored.AdapterManifest == stored.Manifest ? null : stored.AdapterManifest,
-            stored.Payload ?? $"({stored.Bytes} bytes of serializer {stored.Serializer})"),
+            stored.Payload ?? $"(not shown, because it is not JSON: {stored.Bytes} bytes of serializer {stored.Serializer})"),
         EntitySnapshotInfo snapshot => Join(
             $"{snapshot.Entity} #{snapshot.Number}",
             Format(snapshot.Time),
             snapshot.Manifest,
-            snapshot.Payload ?? $"({snapshot.Parts} parts of serializer {snapshot.Serializer})"),
+            snapshot.Payload ?? (snapshot.Parts > 1
+                ? $"(not shown, because it is too large: {snapshot.Parts} parts of serializer {snapshot.Serializer})"
+                : $"(not shown, because it is not JSON: serializer {snapshot.Serializer})")),
         _ => throw new ArgumentException($"{item.GetType().Name} is no item of an entity.", nameof(item)),
     };
 

@@ -73,7 +73,15 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
                 || (hasTimedOut && (status == HttpStatusCode.Conflict || round >= urls.Length)))
             {
                 await ReleaseAsync();
-                return status == HttpStatusCode.OK ? $"the lock '{name}' was granted too late to be usable" : body;
+                return status switch
+                {
+                    HttpStatusCode.OK => $"the lock '{name}' was granted too late to be usable",
+
+                    // The server's advice is for a caller that chooses its owner, and stays in the queue.
+                    HttpStatusCode.Conflict when body.LastIndexOf("; retry with ", StringComparison.Ordinal) is > 0 and var end =>
+                        $"{body[..end]}; to wait longer, raise --wait",
+                    _ => body,
+                };
             }
 
             await Task.Delay(status == HttpStatusCode.Conflict ? TimeSpan.Zero : RetryDelay);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Raft.AspNetCore.Endpoints;
 
 namespace Raft.Commands;
@@ -96,10 +97,30 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     /// <param name="command">The command, with its arguments and options.</param>
     /// <param name="request">Builds the request from the parsed command line.</param>
     /// <param name="timeout">The server-side timeout; null for that of a membership change.</param>
+    /// <param name="describe">Turns the response into text, unless the user has asked for JSON.</param>
     public CliCommand WithRequest(
-        CliCommand command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? timeout = null)
+        CliCommand command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? timeout = null,
+        Func<JsonObject, IEnumerable<string>>? describe = null)
     {
-        command.SetAction((parsed, cancellationToken) => RequestAsync(parsed, request(parsed), timeout, cancellationToken));
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var (method, path) = request(parsed);
+            if (describe is null || parsed.GetValue(AsJson))
+            {
+                return await RequestAsync(parsed, (method, path), timeout, cancellationToken);
+            }
+
+            using var servers = ServersOf(parsed, timeout + Margin);
+            var response = await servers.SendJsonAsync(method, path, cancellationToken);
+            if (response["error"] is { } error)
+            {
+                await parsed.Error().WriteLineAsync(OneLine.Of($"{error}"));
+                return ExitCode.Failure;
+            }
+
+            await parsed.Output().WriteLineAsync(string.Join(Environment.NewLine, describe(response).Select(OneLine.Of)));
+            return ExitCode.Success;
+        });
         return command;
     }
 
