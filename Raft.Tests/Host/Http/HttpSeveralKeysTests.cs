@@ -227,6 +227,33 @@ public sealed class HttpSeveralKeysTests : IAsyncLifetime
         Assert.Equal("c", (string?)Assert.Single(page["keys"]!.AsArray())!["key"]);
     }
 
+    [Fact]
+    public async Task Listed_key_has_its_plain_form_if_it_is_text_and_an_import_takes_the_list()
+    {
+        await SendAsync("POST /kv?dictionary=d", PutAll(["raw%FF", "user:ann"]));
+
+        var rows = (await SendAsync("GET /kv?dictionary=d&values=true")).Body["keys"]!.AsArray();
+
+        Assert.Equal(
+            [("raw%FF", null), ("user%3Aann", "user:ann")],
+            rows.Select(static row => ((string?)row!["key"], (string?)row["plainKey"])));
+        Assert.Equal(2, (int?)(await SendAsync("POST /import?dictionary=d", rows.ToJsonString())).Body["unchanged"]);
+    }
+
+    [Theory]
+    [InlineData(0, 200)]
+    [InlineData(1, 412)]
+    public async Task Read_with_If_Match_requires_that_version(int difference, int status)
+    {
+        var version = (long)(await SendAsync("PUT /kv/a", "x")).Body["version"]!;
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/kv/a");
+        request.Headers.IfMatch.ParseAdd($"\"{version + difference}\"");
+
+        using var response = await _fixture.Client.SendAsync(request);
+
+        Assert.Equal((status, $"\"{version}\""), ((int)response.StatusCode, response.Headers.ETag?.Tag));
+    }
+
     /// <summary>An endpoint lists its parameters when it refuses an unknown one.</summary>
     [Fact]
     public async Task OpenApi_document_has_the_methods_and_the_parameters_of_the_endpoints()

@@ -45,7 +45,8 @@ internal static class ConditionParser
         };
     }
 
-    private static KeyValueCondition IfMatch(StringValues header)
+    /// <exception cref="RequestRefusedException">The header is malformed.</exception>
+    public static KeyValueCondition IfMatch(StringValues header)
     {
         var text = header is [{ } only] ? only.Trim() : string.Empty;
         if (text == "*")

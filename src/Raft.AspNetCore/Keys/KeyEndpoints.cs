@@ -16,12 +16,20 @@ internal static class KeyEndpoints
     {
         request.AllowOnly(KeyRequest.ConsistencyParameter, KeyRequest.MaxStalenessParameter);
         var key = request.ReadKey();
+        var ifMatch = request.Context.Request.Headers.IfMatch;
+        var condition = ifMatch.Count > 0 ? ConditionParser.IfMatch(ifMatch) : KeyValueCondition.Present;
         var (value, state) = await request.ReadAsync<KeyValueQueryResult.Value>(KeyValueQuery.Get(key), costPerByte: 1);
         var context = request.Context;
         request.WriteStateHeaders(state);
         if (!value.Exists)
         {
             await WriteMissingKeyAsync(request, key);
+            return;
+        }
+
+        if (condition.Kind == ConditionKind.Version && condition.Version != value.Version)
+        {
+            await WriteConditionErrorAsync(context, exists: true, value.Version);
             return;
         }
 
@@ -183,22 +191,22 @@ internal static class KeyEndpoints
                     context, StatusCodes.Status404NotFound, "there is no such key; it may have expired", RaftOutcome.NotDone);
                 break;
             case KeyValueResultKind.ConditionFailed:
-                await WriteConditionErrorAsync(context, result);
+                await WriteConditionErrorAsync(context, result.Existed, result.Version);
                 break;
             default:
                 throw KeyRequest.Undecodable(RaftOutcome.Unknown);
         }
     }
 
-    private static Task WriteConditionErrorAsync(HttpContext context, KeyValueResult result)
+    private static Task WriteConditionErrorAsync(HttpContext context, bool exists, long version)
     {
-        if (result.Existed)
+        if (exists)
         {
-            context.Response.Headers.ETag = $"\"{result.Version}\"";
+            context.Response.Headers.ETag = $"\"{version}\"";
         }
 
-        var state = result.Existed ? $"exists with version {result.Version}" : "does not exist";
+        var state = exists ? $"exists with version {version}" : "does not exist";
         var body = new ErrorBody($"the condition failed: the key {state}", JsonResponse.Text(RaftOutcome.NotDone));
-        return JsonResponse.WriteAsync(context, StatusCodes.Status412PreconditionFailed, body with { Version = result.Version });
+        return JsonResponse.WriteAsync(context, StatusCodes.Status412PreconditionFailed, body with { Version = version });
     }
 }

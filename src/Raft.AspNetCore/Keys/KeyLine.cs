@@ -27,6 +27,9 @@ internal record KeyLine
     /// <summary>The key. It is percent-encoded over HTTP, and has its <see cref="KeySpelling"/> in a file.</summary>
     public string? Key { get; init; }
 
+    /// <summary>In a list, the key for a client that encodes its URLs itself, if it is UTF-8. An import ignores it.</summary>
+    public string? PlainKey { get; init; }
+
     /// <summary>The value, if it is UTF-8.</summary>
     public string? Value { get; init; }
 

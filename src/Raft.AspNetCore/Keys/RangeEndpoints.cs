@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Text;
+using System.Text.Unicode;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
@@ -16,8 +18,8 @@ internal static class RangeEndpoints
     private const string PartialParameter = "partial";
     private const int DefaultLimit = 100;
 
-    // One byte of a key can expand to three UTF-16 characters (six bytes) when percent-encoded, plus three bytes of JSON. One of
-    // a value takes two as UTF-16, and up to six as an escape in JSON.
+    // A byte of the result takes two as UTF-16, and up to six as an escape in JSON. If keys expand further, JsonResponse charges
+    // the rest.
     private const int CostPerByte = 9;
 
     public static async Task ListAsync(KeyRequest request)
@@ -73,8 +75,17 @@ internal static class RangeEndpoints
         await request.RespondAsync(new { Outcome = KeyRequest.Done, Deleted = result.Number, truncated, term });
     }
 
-    private static KeyLine ToLine(KeyRequest request, ListedKey listed) =>
-        new() { Key = request.Encode(listed.Key), Version = listed.Version, TtlMs = listed.TimeToLive };
+    private static KeyLine ToLine(KeyRequest request, ListedKey listed)
+    {
+        var key = listed.Key.Span[request.Dictionary.Length..];
+        return new()
+        {
+            Key = request.Encode(listed.Key),
+            PlainKey = Utf8.IsValid(key) ? Encoding.UTF8.GetString(key) : null,
+            Version = listed.Version,
+            TtlMs = listed.TimeToLive,
+        };
+    }
 
     /// <summary>Responds with the oldest page's revision, because a watch from a later one would miss changes.</summary>
     private static Task RespondAsync(

@@ -51,6 +51,7 @@ internal static class TransactionEndpoint
         return operation.Op switch
         {
             _ when operation.Version is not null => throw new JsonException("'version' is no condition; use 'ifVersion'"),
+            _ when operation.PlainKey is not null => throw new JsonException("only a list has 'plainKey'; use 'key'"),
             _ when operation.ExpiresAt is not null => throw new JsonException("only an import takes 'expiresAt'; use 'ttlMs'"),
             "put" when timeToLive == 0 && operation.Ttl is KeyLine.Keep =>
                 KeyValueCommand.Put(key, operation.ReadValue(), condition) with { TimeToLive = KeyValueCommand.KeepTimeToLive },
