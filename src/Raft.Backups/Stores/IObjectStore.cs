@@ -18,7 +18,10 @@ internal interface IObjectStore : IDisposable
     /// Creates an object, unless it exists. It becomes visible only when it is complete and durable. After an exception of the
     /// store it may or may not exist; after an exception of <paramref name="write"/>, which propagates, nothing has changed.
     /// </summary>
-    /// <remarks>An upload that was given up may arrive after its retry, and truncated, so it must replace nothing.</remarks>
+    /// <remarks>
+    /// An upload that was given up may arrive after its retry, and truncated, so it must replace nothing. Not every store can
+    /// promise that of two concurrent uploads (docs/internals/archive.md).
+    /// </remarks>
     /// <param name="key">The object's key.</param>
     /// <param name="write">Writes the content, of any length, to a stream that cannot seek. It is called at most once.</param>
     /// <param name="cancellationToken">Cancels the write.</param>
