@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text;
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
 using Raft.Backups.Archiving;
@@ -35,9 +35,9 @@ internal sealed class ArchiveCommands(ServerOptions options)
         List(), Log(), Export(), Verify(), Restore(), Close(), Base(),
     };
 
-    private static string TimeOf(JsonNode? time) => ArchiveNames.Format((DateTimeOffset)time!);
+    private static string TimeOf(DateTimeOffset time) => ArchiveNames.Format(time);
 
-    private static string StateOf(JsonNode period) => ((bool)period["isCurrent"]!, (bool)period["isOpen"]!) switch
+    private static string StateOf(ArchivePeriod period) => (period.IsCurrent, period.IsOpen) switch
     {
         (true, _) => "this cluster's",
         (_, true) => "open",
@@ -51,10 +51,10 @@ internal sealed class ArchiveCommands(ServerOptions options)
 
     private CliCommand List() => new CliCommand("list", "List the periods that can be restored") { _groups }.WithAction(
         parsed => PrintAsync(parsed, HttpMethod.Get, $"/archive{QueryOf(parsed)}", static response =>
-            response["periods"]!.AsArray().OfType<JsonNode>()
-                .Select(static period => $"{period["group"]}: from {TimeOf(period["from"])} (index {period["firstIndex"]}) to "
-                    + $"{TimeOf(period["to"])} (index {period["lastIndex"]}), timeline {period["timeline"]} "
-                    + $"({StateOf(period)}){Environment.NewLine}  newest base: {period["newestBase"]}")
+            response.Read<PeriodList>().Periods
+                .Select(static period => $"{period.Group}: from {TimeOf(period.From)} (index {period.FirstIndex}) to "
+                    + $"{TimeOf(period.To)} (index {period.LastIndex}), timeline {period.Timeline} "
+                    + $"({StateOf(period)}){Environment.NewLine}  newest base: {period.NewestBase}")
                 .DefaultIfEmpty("the archive can restore nothing; 'raftctl status' says why")));
 
     private CliCommand Log()
@@ -75,14 +75,15 @@ internal sealed class ArchiveCommands(ServerOptions options)
                 parsed, ("time", ParseTime(around.Name, parsed.GetValue(around))), ("timeline", parsed.GetValue(_timeline)),
                 ("within", $"{parsed.GetValue(within)}"), ("match", parsed.GetValue(match)),
                 ("limit", $"{parsed.GetValue(limit)}"), ("all", parsed.GetValue(all) ? "true" : null));
-            return PrintAsync(parsed, HttpMethod.Get, $"/archive/log{query}", LinesOf);
+            return PrintAsync(
+                parsed, HttpMethod.Get, $"/archive/log{query}", static response => LinesOf(response.Read<CommandList>()));
         });
 
-        static IEnumerable<string> LinesOf(JsonObject response) => response["commands"]!.AsArray().OfType<JsonNode>()
-            .Select(static command => $"{TimeOf(command["time"])} {command["index"]} {OneLine.Of($"{command["text"]}")}")
+        static IEnumerable<string> LinesOf(CommandList list) => list.Commands
+            .Select(static command => $"{TimeOf(command.Time)} {command.Index} {OneLine.Of(command.Text)}")
             .Select(static line => TerminalText.Escape(line))
             .DefaultIfEmpty("no command in that span matches; try it without --match, with --all, or with a larger --within")
-            .Concat((bool)response["isAtLimit"]! ? ["more may follow; narrow --within, add --match, or raise --limit"] : []);
+            .Concat(list.IsAtLimit ? ["more may follow; narrow --within, add --match, or raise --limit"] : []);
     }
 
     private CliCommand Export() => options.Backups.WithBackup(
@@ -141,7 +142,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
     private async Task<int> PreviewAsync(ParseResult parsed, string query)
     {
         var response = await SendAsync(parsed, HttpMethod.Post, $"/archive/preview{query}");
-        var groups = BackupFormat.Read<RestorePreview[]>(Encoding.UTF8.GetBytes(response["groups"]!.ToJsonString()));
+        var groups = response.Read<PreviewList>().Groups;
         await PrintAsync(parsed, response, DescribePreview(groups));
         await NameOmittedAsync(parsed, groups.Select(static group => group.Name));
         await parsed.Error().WriteLineAsync(
@@ -181,12 +182,13 @@ internal sealed class ArchiveCommands(ServerOptions options)
         var close = new CliCommand("close", "Keep a restore from choosing an unwanted timeline") { _groups, timeline };
         return close.WithAction(parsed => PrintAsync(
             parsed, HttpMethod.Post, $"/archive/close{QueryOf(parsed, ("timeline", parsed.GetValue(timeline)))}",
-            static response => [$"{response["closed"]}: closed. Its objects are kept, and it is open again if it grows"]));
+            static response =>
+                [$"{response.Read<CloseResult>().Closed}: closed. Its objects are kept, and it is open again if it grows"]));
     }
 
     private CliCommand Base() => new CliCommand("base", "Write a base now, which is an ordinary backup") { _groups }.WithAction(
         parsed => PrintAsync(parsed, HttpMethod.Post, $"/archive/base{QueryOf(parsed)}", static response =>
-            response["bases"]!.AsArray().Select(static location => $"{location}: written and read back")));
+            response.Read<BaseList>().Bases.Select(static location => $"{location}: written and read back")));
 
     private CliCommand WithTarget(CliCommand command)
     {
@@ -225,8 +227,8 @@ internal sealed class ArchiveCommands(ServerOptions options)
         }
 
         using var servers = options.ServersOf(parsed);
-        var omitted = (await servers.GetJsonAsync("/groups", CancellationToken.None))["groups"]!.AsArray()
-            .Select(static group => $"{group!["name"]}")
+        var omitted = (await servers.GetAsync<GroupList>("/groups", CancellationToken.None)).Groups
+            .Select(static group => group.Name)
             .Except(included);
         foreach (var group in omitted)
         {
@@ -253,6 +255,6 @@ internal sealed class ArchiveCommands(ServerOptions options)
         using var servers = options.ServersOf(parsed);
         using var server = new FailoverHttpClient([await servers.FindReachableAsync()], ListTimeout, options.VariablesOf(parsed));
         var response = await server.SendJsonAsync(method, path, CancellationToken.None);
-        return response["error"] is { } error ? throw new HttpRequestException(error.ToString()) : response;
+        return response.FindError() is { } failure ? throw new HttpRequestException(failure.Error) : response;
     }
 }

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Raft.Actors.Storage.Snapshots;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
 using Raft.Backups.Stores;
@@ -86,7 +86,7 @@ internal static class BackupCommands
             new("cancel-restore", "Discard the upload of a restore that was abandoned, and keep the current state") { groups },
             parsed => (HttpMethod.Post, "/restore/cancel" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
             IdleTimeout,
-            static response => response["cancelled"]!.AsArray().Select(static group => $"{group}: cancelled the restore")
+            static response => response.Read<CancelResult>().Cancelled.Select(static group => $"{group}: cancelled the restore")
                 .DefaultIfEmpty("no restore was in progress"));
         return new CliCommand("backup", "Back up and restore the cluster") { create, verify, restore, cancel };
     }
@@ -188,15 +188,15 @@ internal static class BackupCommands
             new("erase", "Remove deleted data, and the quarantines, from the files of all servers") { groups },
             parsed => (HttpMethod.Post, "/erase" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
             EraseTimeout,
-            Describe);
+            static response => Describe(response.Read<EraseResult>()));
 
-        static IEnumerable<string> Describe(JsonObject response) =>
+        static IEnumerable<string> Describe(EraseResult result) =>
         [
-            .. response["erased"]!.AsArray().Select(static group => $"{group}: erased the deleted data on all servers"),
-            .. response["archiveKeepsUntil"] is { } until
-                ? [$"the log archive keeps that data until at least {((DateTimeOffset)until).UtcDateTime:u}"]
+            .. result.Erased.Select(static group => $"{group}: erased the deleted data on all servers"),
+            .. result.ArchiveKeepsUntil is { } until
+                ? [$"the log archive keeps that data until at least {until.UtcDateTime:u}"]
                 : Array.Empty<string>(),
-            .. (response["archiveKeepsUntilDeleted"]?.AsArray() ?? [])
+            .. (result.ArchiveKeepsUntilDeleted ?? [])
                 .Select(static folder => $"the log archive keeps that data until you delete {folder}"),
         ];
     }

@@ -44,7 +44,7 @@ internal sealed class DataOptions(ServerOptions servers)
             var isLong = cursor?.Length > MaxCursorInUrl;
             client.SetHeader(DataQuery.CursorHeader, isLong ? cursor : null);
             var page = await client.SendJsonAsync(method, isLong ? path : path + Parameter("cursor", cursor), cancellationToken);
-            yield return page["error"] is { } error ? throw new HttpRequestException(error.ToString()) : page;
+            yield return page.FindError() is { } failure ? throw new HttpRequestException(failure.Error) : page;
             cursor = (string?)page["cursor"];
         }
         while (cursor is not null);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 
 namespace Raft.Commands;
 
@@ -92,8 +93,9 @@ internal sealed class EffectCommands
             {
                 await foreach (var page in _data.RequestPagesAsync(parsed, HttpMethod.Post, request, cancellationToken))
                 {
-                    matched += (int)page["matched"]!;
-                    changed += (int)page["changed"]!;
+                    var result = page.Read<EffectChangeResult>();
+                    matched += result.Matched;
+                    changed += result.Changed;
                 }
             }
         }

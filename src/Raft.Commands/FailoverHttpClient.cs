@@ -79,8 +79,12 @@ internal sealed class FailoverHttpClient(
     public async Task<JsonObject> GetJsonAsync(string path, CancellationToken cancellationToken)
     {
         var body = await SendJsonAsync(HttpMethod.Get, path, cancellationToken);
-        return body["error"] is { } error ? throw new HttpRequestException(error.ToString()) : body;
+        return body.FindError() is { } failure ? throw new HttpRequestException(failure.Error) : body;
     }
+
+    /// <inheritdoc cref="GetJsonAsync" />
+    public async Task<T> GetAsync<T>(string path, CancellationToken cancellationToken) =>
+        (await GetJsonAsync(path, cancellationToken)).Read<T>();
 
     /// <summary>Sends a request and prints the response. An error response goes to standard error.</summary>
     /// <param name="parsed">The parsed command line, which provides the output writers.</param>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 
 namespace Raft.Commands;
 
@@ -28,13 +29,13 @@ internal static class InitCommand
                 ("ignore-archive", parsed.GetValue(ignoreArchive) ? "true" : null));
             using var servers = options.ServersOf(parsed, RequestTimeout);
             var response = await SendAsync(servers, path, TimeSpan.FromSeconds(parsed.GetValue(wait)), cancellationToken);
-            if (response["error"] is { } error)
+            if (response.FindError() is { } failure)
             {
-                await parsed.Error().WriteLineAsync(OneLine.Of($"{error}"));
+                await parsed.Error().WriteLineAsync(OneLine.Of(failure.Error));
                 return ExitCode.Failure;
             }
 
-            var lines = response["initialized"]!.AsArray().Select(static group => $"{group}: initialized")
+            var lines = response.Read<InitResult>().Initialized.Select(static group => $"{group}: initialized")
                 .DefaultIfEmpty("no group was waiting");
             await parsed.Output().WriteLineAsync(
                 parsed.GetValue(options.AsJson) ? response.ToString() : string.Join(Environment.NewLine, lines));

@@ -87,9 +87,9 @@ internal sealed class KeyDeleteCommand(KeyOptions options)
             if (!isDryRun && batch.Count > 0)
             {
                 var body = DataFormat.Write(batch.Select(static key => new { Op = "delete", Key = PercentEncoding.Encode(key) }));
-                if ((await servers.SendJsonAsync(HttpMethod.Post, path, body, cancellationToken))["error"] is { } error)
+                if ((await servers.SendJsonAsync(HttpMethod.Post, path, body, cancellationToken)).FindError() is { } failure)
                 {
-                    throw new HttpRequestException(error.ToString());
+                    throw new HttpRequestException(failure.Error);
                 }
             }
 

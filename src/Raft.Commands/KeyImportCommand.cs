@@ -143,13 +143,13 @@ internal sealed class KeyImportCommand(KeyOptions options, ParseResult parsed, F
         _unknown = batch.Length;
         var body = DataFormat.Write(Array.ConvertAll(batch, static item => item.Line));
         var response = await client.SendJsonAsync(HttpMethod.Post, _path!, body, cancellationToken);
-        if (response["error"] is { } error)
+        if (response.FindError() is { } failure)
         {
-            _unknown = (string?)response["outcome"] == "notDone" ? 0 : _unknown;
-            throw new HttpRequestException($"stopped at {first.Source}: {TerminalText.Escape(error.ToString())}");
+            _unknown = failure.Outcome == "notDone" ? 0 : _unknown;
+            throw new HttpRequestException($"stopped at {first.Source}: {TerminalText.Escape(failure.Error)}");
         }
 
-        var result = response.Deserialize<RowWriteReport>(DataFormat.Options)!;
+        var result = response.Read<RowWriteReport>();
         _unknown = 0;
         _written += result.Written;
         _unchanged += result.Unchanged;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Raft.Actors.Protocol.Primitives;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
@@ -202,8 +203,8 @@ internal sealed class KeyReadCommands(KeyOptions options)
         using var servers = options.Servers.ServersOf(parsed);
         (string Group, string Path)[] sources = parsed.GetValue(options.Dictionary) is not null
             ? [(string.Empty, options.PathOf(parsed, "kv"))]
-            : [.. from listed in (await servers.GetJsonAsync("dictionaries", cancellationToken))["groups"]!.AsArray()
-                  select ($"{listed["name"]}", $"/groups/{listed["name"]}/kv?")];
+            : [.. from listed in (await servers.GetAsync<DictionaryList>("dictionaries", cancellationToken)).Groups
+                  select (listed.Name, $"/groups/{listed.Name}/kv?")];
         if (sources is [])
         {
             throw new HttpRequestException("this process has no dictionaries; add one with AddDictionary");

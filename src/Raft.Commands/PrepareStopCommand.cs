@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 
 namespace Raft.Commands;
 
@@ -98,18 +98,14 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
 
     private static async Task<string?> FindKeyProblemAsync(FailoverHttpClient server, CancellationToken cancellationToken)
     {
-        var cluster = await server.GetJsonAsync("/cluster", cancellationToken);
-        return cluster["keyProblem"] is { } problem
-            ? $"{cluster["server"]} may have the last copy of its encryption key: {problem}"
+        var cluster = await server.GetAsync<ClusterView>("/cluster", cancellationToken);
+        return cluster.KeyProblem is { } problem
+            ? $"{cluster.Server} may have the last copy of its encryption key: {problem}"
             : null;
     }
 
-    private static List<string> ListVoters(JsonNode group) =>
-    [
-        .. group["members"]!.AsArray()
-            .Where(static member => (bool)member!["votes"]!)
-            .Select(static member => (string)member!["id"]!),
-    ];
+    private static List<string> ListVoters(GroupView group) =>
+        [.. group.Members.Where(static member => member.Votes).Select(static member => member.Id)];
 
     private async Task<Decision> PrepareAsync(ServerOptions options, ParseResult parsed, bool isForGood, StatefulSetScale? scale)
     {
@@ -147,12 +143,12 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
         var wasSpare = false;
         while (true)
         {
-            var cluster = await server.GetJsonAsync("/cluster", cancellationToken);
-            var names = cluster["neededBy"]!.AsArray().Select(static name => (string?)name).ToList();
-            var groups = cluster["groups"]!.AsArray().Where(group => names.Contains((string?)group!["name"])).ToList();
+            var cluster = await server.GetAsync<ClusterView>("/cluster", cancellationToken);
+            var names = cluster.NeededBy;
+            var groups = cluster.Groups.Where(group => names.Contains(group.Name)).ToList();
             if (groups.Count == 0 && wasSpare)
             {
-                return ($"{cluster["server"]}", null);
+                return (cluster.Server, null);
             }
 
             // The servers respond at different moments, and what they know of their links is up to a heartbeat timeout old.
@@ -164,32 +160,32 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                 continue;
             }
 
-            if (groups.Exists(static group => (bool)group!["hasQuorum"]!))
+            if (groups.Exists(static group => group.HasQuorum))
             {
                 outage.Reset();
             }
             else if (outage.Elapsed >= MaxWaitWithoutQuorum)
             {
-                return ($"{cluster["server"]}", $"no quorum has returned for a minute in {string.Join(", ", names)}");
+                return (cluster.Server, $"no quorum has returned for a minute in {string.Join(", ", names)}");
             }
             else
             {
                 outage.Start();
             }
 
-            await PauseAsync($"{cluster["verdict"]}");
+            await PauseAsync(cluster.Verdict);
         }
     }
 
     /// <summary>Returns a group that needs a server however long it waits, or null.</summary>
     private async Task<string?> FindFragileGroupAsync(string id)
     {
-        foreach (var group in (await server.GetJsonAsync("/cluster", cancellationToken))["groups"]!.AsArray())
+        foreach (var group in (await server.GetAsync<ClusterView>("/cluster", cancellationToken)).Groups)
         {
-            var voters = ListVoters(group!);
+            var voters = ListVoters(group);
             if (voters.Count < 3 && voters.Contains(id))
             {
-                return (string?)group!["name"];
+                return group.Name;
             }
         }
 
@@ -226,7 +222,7 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
                 return $"{id} is the last voter of {group}, whose data would go with it; add a server first";
             }
 
-            if (view["leader"] is not null)
+            if (view.Leader is not null)
             {
                 outage.Reset();
             }
@@ -252,8 +248,7 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
             using var response = await server.SendAsync(
                 HttpMethod.Delete, $"/groups/{group}/members/{id}", body: null, cancellationToken);
             var body = await FailoverHttpClient.ReadJsonAsync(response, cancellationToken);
-            var isRedundant = (bool?)body["redundant"] == true;
-            return body["error"] is { } error && !isRedundant ? ($"{error}", response.StatusCode) : null;
+            return body.FindError() is { Redundant: not true } refusal ? (refusal.Error, response.StatusCode) : null;
         }
         catch (HttpRequestException failure)
         {
@@ -262,10 +257,10 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
     }
 
     /// <summary>Returns what the contacted server has learned about a group from all of its servers.</summary>
-    private async Task<JsonNode> GetGroupAsync(string name)
+    private async Task<GroupView> GetGroupAsync(string name)
     {
-        var cluster = await server.GetJsonAsync($"/cluster?group={name}", cancellationToken);
-        return cluster["groups"]!.AsArray().First(group => (string?)group!["name"] == name)!;
+        var cluster = await server.GetAsync<ClusterView>($"/cluster?group={name}", cancellationToken);
+        return cluster.Groups.First(group => group.Name == name);
     }
 
     private async Task<bool> IsScaledAwayAsync(StatefulSetScale scale, string id)
@@ -298,24 +293,23 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
         // The end of the leader's log when its configuration first lacked the server. The removal is at or before it.
         private (long Term, long Index)? _seenAt;
 
-        public bool IsCommittedIn(JsonNode group)
+        public bool IsCommittedIn(GroupView group)
         {
-            var members = group["members"]!.AsArray().ToDictionary(static member => (string)member!["id"]!);
-            if ((string?)group["leader"] is not { } leader || members.ContainsKey(id)
-                || (long?)members.GetValueOrDefault(leader)?["lastLogIndex"] is not { } lastIndex)
+            var members = group.Members.ToDictionary(static member => member.Id);
+            if (group is not { Leader: { } leader, Term: { } term } || members.ContainsKey(id)
+                || members.GetValueOrDefault(leader)?.LastLogIndex is not { } lastIndex)
             {
                 _seenAt = null;
                 return false;
             }
 
-            var term = (long)group["term"]!;
             if (_seenAt is not { } seen || seen.Term != term)
             {
                 seen = (term, lastIndex);
                 _seenAt = seen;
             }
 
-            return (long)group["commitIndex"]! >= seen.Index;
+            return group.CommitIndex >= seen.Index;
         }
     }
 }

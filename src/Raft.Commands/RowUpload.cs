@@ -78,12 +78,12 @@ internal sealed class RowUpload(FailoverHttpClient client, bool hasGroup, string
         var body = DataFormat.Write(Array.ConvertAll(batch, static line => line.Row));
         Unknown = batch.Length;
         var response = await client.SendJsonAsync(HttpMethod.Post, $"{group}tables{query}", body, cancellationToken);
-        if (response["error"] is { } error)
+        if (response.FindError() is { } failure)
         {
-            throw new HttpRequestException($"stopped at {first.Source}: {error}");
+            throw new HttpRequestException($"stopped at {first.Source}: {failure.Error}");
         }
 
-        var result = response.Deserialize<RowWriteReport>(DataFormat.Options)!;
+        var result = response.Read<RowWriteReport>();
         Unknown = 0;
         Written += result.Written;
         Unchanged += result.Unchanged;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using Raft.AspNetCore.Keys;
 using Raft.Collections.StateMachine;
 using Raft.Tables.Formats;
@@ -35,23 +34,20 @@ internal sealed class ServerKeys(FailoverHttpClient client, string path)
         while (true)
         {
             using var response = await client.SendAsync(HttpMethod.Get, list + start, body: null, cancellationToken);
-            var page = await FailoverHttpClient.ReadJsonAsync(response, cancellationToken);
-            var lines = page["error"] is { } error
-                ? throw new HttpRequestException(error.ToString())
-                : page["keys"].Deserialize<KeyLine[]>(DataFormat.Options)!;
-            foreach (var line in lines)
+            var page = (await FailoverHttpClient.ReadJsonAsync(response, cancellationToken)).Read<KeyPage>();
+            foreach (var line in page.Keys)
             {
                 var value = withValues ? line.ReadValue() : [];
                 yield return new(KeyOptions.Decode(line.Key!), value, line.Version!.Value, line.TtlMs, line.ReadDeadline());
             }
 
-            if (!(bool)page["truncated"]!)
+            if (!page.Truncated)
             {
                 client.SetHeader(DataQuery.CursorHeader, null);
                 yield break;
             }
 
-            start = page["cursor"] is { } next ? StartAt((string?)next) : $"&after={lines[^1].Key}";
+            start = page.Cursor is { } next ? StartAt(next) : $"&after={page.Keys.Last().Key}";
         }
     }
 

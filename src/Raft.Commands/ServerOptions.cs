@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Endpoints;
 
 namespace Raft.Commands;
@@ -112,9 +113,9 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
             using var servers = ServersOf(parsed, timeout + Margin);
             var response = await servers.SendJsonAsync(method, path, cancellationToken);
-            if (response["error"] is { } error)
+            if (response.FindError() is { } failure)
             {
-                await parsed.Error().WriteLineAsync(OneLine.Of($"{error}"));
+                await parsed.Error().WriteLineAsync(OneLine.Of(failure.Error));
                 return ExitCode.Failure;
             }
 
@@ -133,8 +134,8 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         }
 
         using var servers = ServersOf(parsed);
-        var all = (await servers.GetJsonAsync("/groups", cancellationToken))["groups"]!.AsArray()
-            .Select(static group => (string)group!["name"]!)
+        var all = (await servers.GetAsync<GroupList>("/groups", cancellationToken)).Groups
+            .Select(static group => group.Name)
             .ToList();
         return all.Count > 0 ? [.. all] : throw new HttpRequestException("the process is only a client; contact a server");
     }

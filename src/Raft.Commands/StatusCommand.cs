@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 using Raft.Hosting.Health;
 using Spectre.Console;
 using Spectre.Console.Rendering;
@@ -34,14 +34,15 @@ internal static class StatusCommand
             }
 
             // The verdict bypasses the console, which would wrap it.
-            var cluster = await servers.GetJsonAsync(path, cancellationToken);
-            await parsed.Output().WriteLineAsync(asJson ? cluster.ToString() : $"{cluster["verdict"]}");
+            var response = await servers.GetJsonAsync(path, cancellationToken);
+            var cluster = response.Read<ClusterView>();
+            await parsed.Output().WriteLineAsync(asJson ? response.ToString() : cluster.Verdict);
             if (!asJson)
             {
                 ConsoleOf(parsed).Write(DetailsOf(cluster));
             }
 
-            return (string?)cluster["state"] switch
+            return cluster.State switch
             {
                 ClusterHealth.Healthy => ExitCode.Success,
                 ClusterHealth.Warning => ExitCode.Warning,
@@ -73,8 +74,8 @@ internal static class StatusCommand
         {
             try
             {
-                var cluster = await servers.GetJsonAsync(path, cancellationToken);
-                live.UpdateTarget(new Rows(new Text($"{cluster["verdict"]}"), DetailsOf(cluster)));
+                var cluster = await servers.GetAsync<ClusterView>(path, cancellationToken);
+                live.UpdateTarget(new Rows(new Text(cluster.Verdict), DetailsOf(cluster)));
             }
             catch (HttpRequestException exception)
             {
@@ -89,53 +90,49 @@ internal static class StatusCommand
         }
     }
 
-    private static Rows DetailsOf(JsonObject cluster)
+    private static Rows DetailsOf(ClusterView cluster)
     {
-        var groups = cluster["groups"]!.AsArray().OfType<JsonNode>().ToList();
+        var groups = cluster.Groups;
         var table = groups is [var only] ? MemberTable(only) : GroupTable(groups);
-        var advice = cluster["advice"]?.AsArray() ?? [];
-        var archives = groups.Where(static group => group["archive"] is not null)
-            .Select(static group => new Text($"log archive of {group["name"]}: {group["archive"]!["summary"]}"));
-        var levels = groups.Where(static group => group["upgrade"] is not null)
-            .GroupBy(static group => $"{group["upgrade"]!["summary"]}", static group => group["name"])
+        var advice = cluster.Advice ?? [];
+        var archives = groups.Where(static group => group.Archive is not null)
+            .Select(static group => new Text($"log archive of {group.Name}: {group.Archive!.Summary}"));
+        var levels = groups.Where(static group => group.Upgrade is not null)
+            .GroupBy(static group => group.Upgrade!.Summary, static group => group.Name)
             .Select(static alike => new Text($"{string.Join(", ", alike)}: {alike.Key}"));
         return new Rows([table, .. levels, .. archives, .. advice.Select(static text => new Text($"advice: {text}"))]);
     }
 
-    private static Table GroupTable(List<JsonNode> groups)
+    private static Table GroupTable(IReadOnlyList<GroupView> groups)
     {
-        var servers = groups.SelectMany(MembersOf).Select(static member => $"{member["id"]}").Distinct().Order().ToList();
+        var servers = groups.SelectMany(static group => group.Members, static (_, member) => member.Id).Distinct().Order()
+            .ToList();
         var table = new Table().Border(TableBorder.Simple).AddColumns(["group", "may fail", .. servers.Select(Markup.Escape)]);
         foreach (var group in groups)
         {
-            var states = servers.Select(id => MembersOf(group).FirstOrDefault(member => $"{member["id"]}" == id)?["state"]);
-            var outage = (bool?)group["isAwaitingRestore"] == true ? "waits" : "no quorum";
-            table.AddRow(Cells([group["name"], (int)group["tolerance"]! < 0 ? outage : group["tolerance"], .. states]));
+            var states = servers.Select(id => group.Members.FirstOrDefault(member => member.Id == id)?.State);
+            var outage = group.IsAwaitingRestore ? "waits" : "no quorum";
+            table.AddRow(Cells([group.Name, group.Tolerance < 0 ? outage : group.Tolerance, .. states]));
         }
 
         return table;
     }
 
-    private static Table MemberTable(JsonNode group)
+    private static Table MemberTable(GroupView group)
     {
-        var title = group["leader"] is { } leader
-            ? $"{group["name"]}: {leader} is the leader in term {group["term"]}, commit index {group["commitIndex"]}"
-            : $"{group["name"]}: no leader is known";
+        var title = group.Leader is { } leader
+            ? $"{group.Name}: {leader} is the leader in term {group.Term}, commit index {group.CommitIndex}"
+            : $"{group.Name}: no leader is known";
         var table = new Table().Border(TableBorder.Simple).Title(Markup.Escape(title));
         table.AddColumns("server", "state", "last term", "last index", "applied", "address");
-        foreach (var member in MembersOf(group))
+        foreach (var member in group.Members)
         {
-            var address = $"{member["address"]}".Split('@')[^1];
-            table.AddRow(
-                Cells(member["id"], member["state"], member["lastLogTerm"], member["lastLogIndex"], member["lastApplied"],
-                    address));
+            var address = member.Address.Split('@')[^1];
+            table.AddRow(Cells(member.Id, member.State, member.LastLogTerm, member.LastLogIndex, member.LastApplied, address));
         }
 
         return table;
     }
 
-    private static IEnumerable<JsonNode> MembersOf(JsonNode group) => group["members"]!.AsArray().OfType<JsonNode>();
-
-    private static IEnumerable<IRenderable> Cells(params JsonNode?[] values) =>
-        values.Select(static value => new Text($"{value}"));
+    private static IEnumerable<IRenderable> Cells(params object?[] values) => values.Select(static value => new Text($"{value}"));
 }

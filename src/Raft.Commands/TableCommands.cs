@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Raft.Actors.Protocol.Primitives;
+using Raft.AspNetCore.Contracts;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
 using Raft.Tables.Keys;
@@ -70,13 +71,13 @@ internal sealed class TableCommands(ServerOptions options)
     private async Task<int> ListAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var listed = await GetTablesAsync(parsed, cancellationToken);
-        var lines = ItemsOf(listed, "groups").SelectMany(static group => (string[])
+        var lines = listed.Read<TableList>().Groups.SelectMany(static group => (string[])
         [
-            $"{group["name"]}: {group["bytes"]} bytes, including indexes, {group["idempotencyKeys"]} idempotency keys, "
-                + $"{group["timers"]!["count"]} timers and {group["outbox"]!["count"]} messages",
+            $"{group.Name}: {group.Bytes} bytes, including indexes, {group.IdempotencyKeys} idempotency keys, "
+                + $"{group.Timers.Count} timers and {group.Outbox.Count} messages",
             $"  {"table",-30} {"rows",10} {"bytes",12}  key",
-            .. ItemsOf(group, "tables").Select(static table =>
-                $"  {table["name"],-30} {table["rows"],10} {table["bytes"],12}  {table["keyType"] ?? "-"}"),
+            .. group.Tables.Select(static table =>
+                $"  {table.Name,-30} {table.Rows,10} {table.Bytes,12}  {table.KeyType ?? "-"}"),
         ]);
         await parsed.Output().WriteLineAsync(parsed.GetValue(options.AsJson)
             ? listed.ToString()
@@ -124,8 +125,8 @@ internal sealed class TableCommands(ServerOptions options)
     {
         options.RequireEncryptionOfData(parsed);
         var only = parsed.GetValue(_exported);
-        var tables = ItemsOf(await GetTablesAsync(parsed, cancellationToken), "groups")
-            .SelectMany(static group => ItemsOf(group, "tables").Select(table => ($"{group["name"]}", Name: $"{table["name"]}")))
+        var tables = (await GetTablesAsync(parsed, cancellationToken)).Read<TableList>().Groups
+            .SelectMany(static group => group.Tables.Select(table => (Group: group.Name, table.Name)))
             .Where(table => only is null || table.Name == only)
             .ToList();
         foreach (var (group, table) in tables)
@@ -133,7 +134,7 @@ internal sealed class TableCommands(ServerOptions options)
             var path = $"/groups/{group}/tables/{Uri.EscapeDataString(table)}/rows?{DataOptions.LargestPage}";
             await foreach (var page in _data.RequestPagesAsync(parsed, HttpMethod.Get, path, cancellationToken))
             {
-                foreach (var row in page["rows"].Deserialize<RowView[]>(DataFormat.Options)!)
+                foreach (var row in page.Read<RowPage>().Rows)
                 {
                     await PrintAsync(parsed, group, row);
                 }

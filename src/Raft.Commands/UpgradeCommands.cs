@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 
 namespace Raft.Commands;
 
@@ -16,9 +16,9 @@ internal static class UpgradeCommands
             using var servers = options.ServersOf(parsed, Timeout);
 
             // One group at the new level would end the rollback of the whole process, so all are checked first.
-            var obstacles = (await servers.GetJsonAsync("/cluster", cancellationToken))["groups"]!.AsArray().OfType<JsonNode>()
-                .Where(group => groups.Contains($"{group["name"]}") && FindObstacle(group) is not null)
-                .Select(static group => $"in {group["name"]}, {FindObstacle(group)}")
+            var obstacles = (await servers.GetAsync<ClusterView>("/cluster", cancellationToken)).Groups
+                .Where(group => groups.Contains(group.Name) && FindObstacle(group) is not null)
+                .Select(static group => $"in {group.Name}, {FindObstacle(group)}")
                 .ToList();
             if (obstacles.Count > 0)
             {
@@ -32,7 +32,7 @@ internal static class UpgradeCommands
         return new CliCommand("upgrade", "Finish an upgrade of RaftAkka") { finish };
     }
 
-    private static string? FindObstacle(JsonNode group) => group["upgrade"] is { } upgrade
-        ? (string?)upgrade["obstacle"]
+    private static string? FindObstacle(GroupView group) => group.Upgrade is { } upgrade
+        ? upgrade.Obstacle
         : "the contacted server knows no member; contact one that belongs to the group";
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 
 namespace Raft.Commands;
 
@@ -28,14 +29,18 @@ internal static class VerifyCommand
             foreach (var group in groups)
             {
                 var result = await servers.SendJsonAsync(HttpMethod.Post, $"/groups/{group}/verify{query}", cancellationToken);
-                var failure = FailureOf(result, sourceServer);
+                var error = result.FindError();
+                var check = error is null ? result.Read<CheckView>() : null;
+                var failure = check is { Replicas: not null }
+                    ? FailureOf(check, sourceServer)
+                    : error?.Error ?? "the response has no result";
                 failures += failure is null ? 0 : 1;
                 result["group"] = group;
                 result["failure"] = failure;
                 results.Add(result);
                 if (!parsed.GetValue(options.AsJson))
                 {
-                    await PrintAsync(parsed.Output(), result);
+                    await PrintAsync(parsed.Output(), group, check, failure);
                 }
             }
 
@@ -52,19 +57,14 @@ internal static class VerifyCommand
     /// <summary>
     /// Returns the reason why a consistency check of the replicas counts as failed, or null if it succeeded.
     /// </summary>
-    private static string? FailureOf(JsonObject result, string? source)
+    private static string? FailureOf(CheckView check, string? source)
     {
-        if (result["replicas"] is not JsonArray replicas)
-        {
-            return (string?)result["error"] ?? "the response has no result";
-        }
-
-        if (source is not null && (string?)result["source"] == source)
+        if (source is not null && check.Source == source)
         {
             return null;
         }
 
-        var unverified = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
+        var unverified = check.Replicas.Where(static replica => replica.Outcome != "agrees").ToList();
         if (source is not null)
         {
             return $"{source} was not used as the source: that requires a consistency check in which all voters take part and "
@@ -73,33 +73,28 @@ internal static class VerifyCommand
 
         if (unverified.Count > 0)
         {
-            return $"not verified: {string.Join(", ", unverified.Select(static replica => replica!["id"]))}";
+            return $"not verified: {string.Join(", ", unverified.Select(static replica => replica.Id))}";
         }
 
-        if ((string?)result["outcome"] == "consistent")
-        {
-            return null;
-        }
-
-        return (string?)result["summary"];
+        return check.Outcome == "consistent" ? null : check.Summary;
     }
 
-    private static async Task PrintAsync(TextWriter output, JsonObject result)
+    private static async Task PrintAsync(TextWriter output, string group, CheckView? check, string? failure)
     {
-        var prefix = $"{result["group"]}: ";
-        if (result["replicas"] is JsonArray replicas)
+        var prefix = $"{group}: ";
+        if (check is { Replicas: { } replicas })
         {
-            await output.WriteLineAsync(prefix + result["summary"]);
-            foreach (var replica in replicas.OfType<JsonObject>())
+            await output.WriteLineAsync(prefix + check.Summary);
+            foreach (var replica in replicas)
             {
-                var isDifferingCopy = (bool?)replica["isCopy"] == true && (string?)replica["outcome"] == "differs";
+                var isDifferingCopy = replica is { IsCopy: true, Outcome: "differs" };
                 await output.WriteLineAsync(
-                    $"  {replica["id"]}  {replica["hash"] ?? new string('-', 16)}  {Describe((string?)replica["outcome"])}"
+                    $"  {replica.Id}  {replica.Hash ?? new string('-', 16)}  {Describe(replica.Outcome)}"
                     + (isDifferingCopy ? "; its state is a copy of another server's" : null));
             }
         }
 
-        if (result["failure"] is { } failure)
+        if (failure is not null)
         {
             await output.WriteLineAsync(prefix + failure);
         }

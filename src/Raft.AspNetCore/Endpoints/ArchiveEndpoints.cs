@@ -1,5 +1,6 @@
 using System.Globalization;
 using Raft.Actors.Storage.Snapshots;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 using Raft.Backups.Archiving;
@@ -44,17 +45,15 @@ internal static class ArchiveEndpoints
     }
 
     /// <summary>Describes a group's archive for the status and the dashboard; null if the process has none.</summary>
-    public static object? Show(ArchiveStatus? status) => status is null ? null : new
-    {
-        LagSeconds = status.Lag is { } lag ? Math.Round(lag.TotalSeconds, 1) : (double?)null,
+    public static ArchiveView? Show(ArchiveStatus? status) => status is null ? null : new(
+        status.Lag is { } lag ? Math.Round(lag.TotalSeconds, 1) : null,
         status.RestorableFrom,
         status.RestorableTo,
         status.Problem,
         status.NotArchived,
         status.Loss,
         status.RetentionProblem,
-        Summary = string.Join("; ", new[] { Summarize(status), status.Loss, status.RetentionProblem }.OfType<string>()),
-    };
+        string.Join("; ", new[] { Summarize(status), status.Loss, status.RetentionProblem }.OfType<string>()));
 
     /// <summary>Parses a time. It must have an offset, because operators and servers are in different time zones.</summary>
     public static DateTimeOffset? TryParseTime(string text)
@@ -93,7 +92,7 @@ internal static class ArchiveEndpoints
     {
         target.AllowOnly("groups");
         var periods = await archive.ListPeriodsAsync(GroupsOf(target), context.RequestAborted);
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Periods = periods });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new PeriodList(periods));
     }
 
     private static async Task ListCommandsAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
@@ -109,8 +108,7 @@ internal static class ArchiveEndpoints
         };
         var commands = await archive.ListCommandsAsync(
             TextOf(target, "groups"), MomentOf(target), within, isAll, TextOf(target, "match"), limit, context.RequestAborted);
-        await JsonResponse.WriteAsync(
-            context, StatusCodes.Status200OK, new { Commands = commands, IsAtLimit = commands.Count == limit });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new CommandList(commands, commands.Count == limit));
     }
 
     private static Task ExportAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
@@ -128,7 +126,7 @@ internal static class ArchiveEndpoints
     {
         target.AllowOnly("groups", "time", "index", "timeline");
         var groups = await archive.PreviewAsync(MomentOf(target), GroupsOf(target), context.RequestAborted);
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Groups = groups });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new PreviewList(groups));
     }
 
     /// <summary>
@@ -179,14 +177,14 @@ internal static class ArchiveEndpoints
         target.AllowOnly("groups", "timeline");
         var timeline = TextOf(target, "timeline") is { Length: > 0 } name ? name : throw Refused("timeline", "a timeline's name");
         await archive.CloseTimelineAsync(TextOf(target, "groups"), timeline, context.RequestAborted);
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Closed = timeline });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new CloseResult(timeline));
     }
 
     private static async Task WriteBasesAsync(HttpContext context, RequestTarget target, ArchiveClient archive)
     {
         target.AllowOnly("groups");
         var bases = await archive.WriteBasesAsync(GroupsOf(target), context.RequestAborted);
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Bases = bases });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new BaseList(bases));
     }
 
     private static string? TextOf(RequestTarget target, string name) =>

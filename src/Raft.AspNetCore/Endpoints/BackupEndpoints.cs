@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http.Features;
 using Raft.Actors.Client;
 using Raft.Actors.Storage.Snapshots;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 using Raft.Hosting.Health;
@@ -57,7 +58,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         {
             var groups = client.Select(new BackupOptions { Groups = target.Parameter("groups")?.Split(',') ?? [] });
             var opened = await GroupInit.RunAsync(groups.Select(static group => group.Client), options, context.RequestAborted);
-            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Initialized = opened });
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new InitResult(opened));
         }
         catch (BackupException failure)
         {
@@ -91,7 +92,7 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         try
         {
             var cancelled = await client.CancelRestoresAsync(options, context.RequestAborted);
-            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Cancelled = cancelled });
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new CancelResult(cancelled));
         }
         catch (BackupException failure)
         {
@@ -106,12 +107,10 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
         {
             var erased = await client.EraseDeletedAsync(options, context.RequestAborted);
             var permanent = archive is null ? [] : await archive.LocateOtherTimelinesAsync(erased, context.RequestAborted);
-            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
-            {
-                Erased = erased,
-                ArchiveKeepsUntil = permanent is [] ? DateTimeOffset.UtcNow + archive?.FindRetention(erased) : null,
-                ArchiveKeepsUntilDeleted = permanent is [] ? null : permanent,
-            });
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new EraseResult(
+                erased,
+                ArchiveKeepsUntil: permanent is [] ? DateTimeOffset.UtcNow + archive?.FindRetention(erased) : null,
+                ArchiveKeepsUntilDeleted: permanent is [] ? null : permanent));
         }
         catch (BackupException failure)
         {

@@ -1,5 +1,6 @@
 using Raft.Actors.Startup;
 using Raft.Actors.Transport.Tls;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 using Raft.Hosting.Health;
 using Raft.Messages;
@@ -30,10 +31,10 @@ internal static class ClusterEndpoints
         EndpointSettings settings)
     {
         routes.MapGet("/cluster", context => ShowAsync(context, resolve(), settings));
-        routes.MapGet("/groups", context => JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
-        {
-            Groups = resolve().Select(server => new { Name = server.Settings.Group, Kind = kindOf(server) }),
-        }));
+        routes.MapGet("/groups", context => JsonResponse.WriteAsync(
+            context,
+            StatusCodes.Status200OK,
+            new GroupList([.. resolve().Select(server => new ListedGroup(server.Settings.Group, kindOf(server)))])));
     }
 
     public static async Task<ClusterHealth> SurveyAsync(IEnumerable<StartedServer> servers, CancellationToken aborted)
@@ -65,19 +66,18 @@ internal static class ClusterEndpoints
         cluster = cluster with { FailedCheck = failedCheck };
         var self = servers[0].Settings.ServerId;
         context.Response.Headers.CacheControl = "no-store";
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
-        {
+        var advice = local.SelectMany(static health => health.Advice.Values).Distinct()
+            .Append(UpgradeProgress.Advise(cluster.Groups));
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new ClusterView(
             cluster.Verdict,
             cluster.State,
-            Advice = local.SelectMany(static health => health.Advice.Values).Distinct()
-                .Append(UpgradeProgress.Advise(cluster.Groups)).OfType<string>(),
+            [.. advice.OfType<string>()],
             cluster.Weakest.Tolerance,
-            LimitedBy = cluster.Weakest.Name,
-            Server = self.Value,
-            NeededBy = cluster.FindGroupsThatNeed(self).Select(static group => group.Name),
-            KeyProblem = await keyCheck,
-            Groups = cluster.Groups.Select(group => Show(group, settings)),
-        });
+            LimitedBy: cluster.Weakest.Name,
+            Server: self.Value,
+            NeededBy: [.. cluster.FindGroupsThatNeed(self).Select(static group => group.Name)],
+            KeyProblem: await keyCheck,
+            [.. cluster.Groups.Select(group => Show(group, settings))]));
     }
 
     /// <summary>Describes why <c>/health</c> fails on this server, unless the verdict does; otherwise null.</summary>
@@ -96,30 +96,32 @@ internal static class ClusterEndpoints
                 : null;
     }
 
-    private static object Show(GroupHealth group, EndpointSettings settings) => new
-    {
+    private static GroupView Show(GroupHealth group, EndpointSettings settings) => new(
         group.Name,
         group.Tolerance,
         group.HasQuorum,
-        IsAwaitingRestore = group.Leader?.Configuration.IsWaiting == true,
+        IsAwaitingRestore: group.Leader?.Configuration.IsWaiting == true,
         group.Problem,
-        Leader = group.Leader?.ServerId.Value,
+        group.Leader?.ServerId.Value,
         group.Leader?.Term,
         group.Leader?.CommitIndex,
-        Upgrade = UpgradeProgress.Of(group),
-        Archive = ArchiveEndpoints.Show(
+        UpgradeProgress.Of(group) is { } upgrade ? Show(upgrade) : null,
+        ArchiveEndpoints.Show(
             group.Leader?.Archive
                 ?? group.Members.Select(static member => member.Status?.Archive).MinBy(static archive => archive?.Lag)),
-        Members = group.Members.Select(member => new
-        {
-            Id = member.Server.Id.Value,
-            member.Server.Address,
-            Page = group.Leader is { } leader ? settings.DashboardUrlOf(member.Server, leader.Configuration) : null,
-            Votes = member.Server.Suffrage == Suffrage.Voter,
-            State = GroupHealth.NameOf(member.State),
-            member.Status?.LastLogTerm,
-            member.Status?.LastLogIndex,
-            member.Status?.LastApplied,
-        }),
-    };
+        [
+            .. group.Members.Select(member => new MemberView(
+                member.Server.Id.Value,
+                member.Server.Address,
+                Page: group.Leader is { } leader ? settings.DashboardUrlOf(member.Server, leader.Configuration) : null,
+                Votes: member.Server.Suffrage == Suffrage.Voter,
+                GroupHealth.NameOf(member.State),
+                member.Status?.LastLogTerm,
+                member.Status?.LastLogIndex,
+                member.Status?.LastApplied)),
+        ]);
+
+    private static UpgradeView Show(UpgradeProgress upgrade) => new(
+        upgrade.Level, upgrade.NewestLevel, upgrade.Waiting, upgrade.Obstacle, upgrade.CanRollBack, upgrade.MemberAhead,
+        upgrade.SilentMember, upgrade.IsFinished, upgrade.Summary);
 }

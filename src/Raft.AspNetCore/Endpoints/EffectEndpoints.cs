@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -173,16 +174,9 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
 
         var changed = await group.ChangeAsync(targets, action, query, request.Aborted);
         var matched = page.Items.ConvertAll(static effect => effect.Id);
-        return new
-        {
-            Outcome = Done,
-            Group = group.Name,
-            Matched = matched.Count,
-            Changed = changed,
-            Ids = isDryRun ? matched : null,
-            Missing = listed?.Except(matched),
-            Cursor = DataRequest.Format(page.Next),
-        };
+        return new EffectChangeResult(
+            Done, group.Name, matched.Count, changed, Ids: isDryRun ? matched : null, Missing: listed?.Except(matched),
+            DataRequest.Format(page.Next));
     }
 
     /// <summary>Finds a timer or message by its ID, unless the operator could mean another one.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -23,15 +24,15 @@ internal static class TableEndpoints
 
     private static async Task<object> ListAsync(DataRequest request)
     {
-        var listed = new List<object>();
+        var listed = new List<TableGroup>();
         foreach (var group in request.Groups)
         {
             var summary = await group.SummarizeAsync(request.Aborted);
             var (tables, bytes, timers, outbox) = summary;
-            listed.Add(new { group.Name, bytes, tables, timers, outbox, summary.IdempotencyKeys, summary.Requests });
+            listed.Add(new(group.Name, bytes, tables, timers, outbox, summary.IdempotencyKeys, summary.Requests));
         }
 
-        return new { Groups = listed, EntityGroup = request.Entities?.Name };
+        return new TableList(listed, request.Entities?.Name);
     }
 
     private static async Task<object> WriteAsync(DataRequest request)
@@ -61,7 +62,7 @@ internal static class TableEndpoints
     private static async Task<object> ReadRowsAsync(DataRequest request)
     {
         var page = await ReadAsync<RowView>(request, request.ToQuery(DataSubject.Rows));
-        return new { Rows = page.Items, Cursor = DataRequest.Format(page.Next) };
+        return new RowPage(page.Items, DataRequest.Format(page.Next));
     }
 
     private static async Task<object> ReadHistoryAsync(DataRequest request)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -20,21 +21,19 @@ internal sealed class VerifyEndpoints(RaftGateway gateway)
         LastCheck = status.LastCheck is { } check ? Show(check) : null,
     };
 
-    private static object Show(ConsistencyCheck check) => new
-    {
+    private static CheckView Show(ConsistencyCheck check) => new(
         check.Index,
-        Outcome = JsonNamingPolicy.CamelCase.ConvertName(check.Outcome.ToString()),
+        JsonNamingPolicy.CamelCase.ConvertName(check.Outcome.ToString()),
         check.Summary,
-        Source = check.Source.IsNone ? null : check.Source.Value,
-        Replicas = check.Replicas.Select(static replica => new
-        {
-            Id = replica.ServerId.Value,
-            Outcome = JsonNamingPolicy.CamelCase.ConvertName(replica.Outcome.ToString()),
-            Hash = replica.Hash?.ToString(),
-            replica.LastAgreedIndex,
-            replica.IsCopy,
-        }),
-    };
+        check.Source.IsNone ? null : check.Source.Value,
+        [
+            .. check.Replicas.Select(static replica => new ReplicaView(
+                replica.ServerId.Value,
+                JsonNamingPolicy.CamelCase.ConvertName(replica.Outcome.ToString()),
+                replica.Hash?.ToString(),
+                replica.LastAgreedIndex,
+                replica.IsCopy)),
+        ]);
 
     /// <summary>
     /// Parses <c>source</c>, the only allowed query parameter. Returns the empty server id if the parameter is missing.

@@ -1,3 +1,4 @@
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Keys;
@@ -75,13 +76,11 @@ internal readonly struct KeyGroupSelection(KeyGroup[] all, string? group)
     public Task ListAsync(HttpContext context)
     {
         context.Features.GetRequired<RequestTargetFeature>().Target.AllowOnly();
-        var groups = FindCandidates().Select(static store => new
-        {
-            Name = store.Group,
-            Dictionaries = (store.Dictionaries ?? []).Select(static dictionary =>
-                new { dictionary.Name, KeyType = dictionary.KeyType.Name, ValueType = dictionary.ValueType.Name }),
-        });
-        return JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Groups = groups });
+        var groups = FindCandidates().Select(static store => new DictionaryGroupView(
+            store.Group,
+            (store.Dictionaries ?? []).Select(
+                static dictionary => new DictionaryView(dictionary.Name, dictionary.KeyType.Name, dictionary.ValueType.Name))));
+        return JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new DictionaryList(groups));
     }
 
     private static RequestRefusedException NotFound(string reason) => new(StatusCodes.Status404NotFound, reason);

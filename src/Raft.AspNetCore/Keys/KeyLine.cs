@@ -5,6 +5,9 @@ using Raft.Collections.StateMachine;
 
 namespace Raft.AspNetCore.Keys;
 
+/// <summary>The response of <c>GET /kv</c>. COMPAT(0.4.0): its servers send no revision.</summary>
+internal sealed record KeyPage(IEnumerable<KeyLine> Keys, bool Truncated, string? Cursor, long? Revision);
+
 /// <summary>A key with its value in JSON, as a list returns it and an import takes it.</summary>
 internal record KeyLine
 {

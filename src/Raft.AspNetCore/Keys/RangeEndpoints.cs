@@ -94,7 +94,7 @@ internal static class RangeEndpoints
         var revision = Math.Min(since, state.Index);
         request.WriteStateHeaders(state with { Index = revision });
         var cursor = last is null ? null : KeyCursor.Format(last, revision);
-        return request.RespondAsync(new { keys, Truncated = last is not null, cursor, revision });
+        return request.RespondAsync(new KeyPage(keys, Truncated: last is not null, cursor, revision));
     }
 
     private static (byte[] After, long Since) ReadStart(KeyRequest request, byte[] prefix)
