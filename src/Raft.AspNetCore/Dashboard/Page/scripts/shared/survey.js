@@ -7,7 +7,7 @@ export const surveyPolling = { intervalMs: 2000, maxAgeMs: 10_000 };
 export const readSurvey = (signal, group) => request('GET', 'cluster', { parameters: { group }, signal });
 
 /** Whether a surveyed member has no running node. Its process may still respond, as when its journal has failed. */
-export const isDown = member => member.lastLogIndex == null;
+export const isDown = member => member.state === 'unreachable' || member.state === 'unavailable';
 
 /** Returns a surveyed group's leader, or null. One that has lost its majority still responds for a moment. */
 export function leaderOf(surveyed) {
