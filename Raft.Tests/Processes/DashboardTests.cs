@@ -253,7 +253,8 @@ public sealed class DashboardTests(ITestOutputHelper output)
 
         // The large key ends its page, so the cursor is large too.
         await browser.ClickAsync("Next page");
-        Assert.Matches(@"^code\s+1234\s+(9\.\d|10) min\s+until [-\d]{10} [:\d]{8} UTC\s", await browser.AwaitTextAsync("#items", "code"));
+        Assert.Matches(
+            @"^code\s+1234\s+(9\.\d|10) min\s+until [-\d]{10} [:\d]{8} UTC\s", await browser.AwaitTextAsync("#items", "code"));
         Assert.Contains("2.5 days", await browser.TextAsync("#items tr:nth-child(2)"), Ordinal);
         Assert.Matches(@"^raw%FF\s+not UTF-8.*\s+/wA=[\s\S]+unlimited", await browser.TextAsync("#items tr:last-child"));
         await browser.TypeAsync("[name=prefix]", Markup);

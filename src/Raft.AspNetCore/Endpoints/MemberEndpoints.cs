@@ -200,9 +200,8 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
     /// <summary>A server that waits to be added knows no leader, although the group may have one.</summary>
     private async Task ExplainAsync(HttpContext context, NotLeader failure)
     {
-        var deadline = Deadline.After(settings.RequestTimeout);
-        var response = await gateway.AskLocalAsync(new GetStatus(), deadline, context.RequestAborted);
-        if (response is GatewayResponse.Replied { Reply: RaftStatus own } && !own.Configuration.Contains(own.ServerId))
+        var (own, _) = await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), context.RequestAborted);
+        if (own is not null && !own.Configuration.Contains(own.ServerId))
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
