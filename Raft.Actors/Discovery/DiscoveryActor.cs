@@ -12,6 +12,9 @@ internal sealed record DiscoveryReport(string? MissedRemoval, string? OtherHisto
 {
     /// <summary>Describes the listed servers that a group of one has never added.</summary>
     public string? Nonmembers { get; init; }
+
+    /// <summary>Says what this empty server needs in order to form the group; null if nothing is missing.</summary>
+    public string? AwaitedForBootstrap { get; init; }
 }
 
 /// <summary>The dependencies of a <see cref="DiscoveryActor"/>.</summary>
@@ -175,6 +178,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         {
             // The list of a larger group is outdated after each removal, and the deploy that updates it waits for health.
             Nonmembers = status.Configuration.Servers.Length == 1 ? nonmembers : null,
+            AwaitedForBootstrap = _bootstrap.WaitingFor is { } awaited ? $"it is waiting for {awaited}" : null,
         };
         _environment.Report?.Invoke(report);
         _log.Warn(report.OtherHistory ?? report.MissedRemoval ?? LostMajority.FindRemedy(status, discovered) ?? nonmembers);

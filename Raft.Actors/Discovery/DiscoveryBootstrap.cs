@@ -20,6 +20,9 @@ internal sealed class DiscoveryBootstrap(
     public static bool IsEmpty(RaftStatus status) =>
         status.LastLogIndex == 0 && status.Configuration.IsEmpty && status.Term <= 1;
 
+    /// <summary>What the last plan lacked; null if it was complete, or this server forms no group.</summary>
+    public string? WaitingFor => _plan is { Configuration: null, WaitingFor: { Length: > 0 } awaited } ? awaited : null;
+
     /// <summary>Advances the bootstrap if this server is empty and expects to form a group with others.</summary>
     public void Advance(RaftStatus status, ClusterView view, ImmutableArray<DiscoveredServer> discovered, TimeSpan now)
     {

@@ -49,10 +49,16 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                 ? $"{State}: {DescribeTolerance()}. In {group.Name}, {(group with { Recovery = ChooseRecovery() }).Problem}."
                 : $"{State}: {DescribeTolerance()}.";
             var cause = Troubled?.RemoteQuarantine is { } quarantine ? $"{quarantine}." : null;
-            string?[] sentences = [verdict, cause, .. Backfills, ArchiveMismatch, ArchiveLoss, FailedCheck];
+            string?[] sentences = [verdict, cause, OtherViews, ArchiveMismatch, FailedCheck, ArchiveLoss, .. Backfills];
             return string.Join(' ', sentences.OfType<string>());
         }
     }
+
+    private string? OtherViews => Troubled is { Tolerance: < 0, Leader: null } group
+        && group.Members.Count(static member => member is { State: MemberState.Unreachable, Server.Suffrage: Suffrage.Voter })
+            >= Quorum.SizeOf(Math.Max(1, group.Voters))
+            ? "If the unreachable servers run, they may still serve; ask one of them."
+            : null;
 
     /// <summary>A sentence about a follower that could not restore its leader's archive; null if there is none.</summary>
     private string? ArchiveMismatch => (
@@ -97,16 +103,35 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var process = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Process : null;
         ImmutableArray<string> contacts = [self, .. process?.ContactsOf(group) ?? []];
         var incompatible = new ConcurrentDictionary<string, string>();
+        var outages = new ConcurrentDictionary<string, string>();
+        var statuses = new ConcurrentDictionary<string, RaftStatus>();
         var health = await new GroupSurvey(group, self, AskAsync, delay => Task.Delay(delay, cancellationToken))
             .RunAsync(contacts);
         var report = process?.ReportOf(group);
-        health = health.WithIncompatible(incompatible) with
+        health = health.WithIncompatible(incompatible).WithOutages(outages) with
         {
+            Unformed = health.Members.IsEmpty ? ExplainUnformed() : null,
             RemoteQuarantine = RemoteQuarantines.Of(system).FindProblem(),
             OtherHistory = report?.OtherHistory,
             Nonmembers = health.Members.Length == 1 ? report?.Nonmembers : null,
         };
         return new([health]);
+
+        string ExplainUnformed()
+        {
+            if (outages.TryGetValue(self, out var outage))
+            {
+                return $"this server's node does not run: {outage.TrimEnd('.')}";
+            }
+
+            var silent = contacts.Except(statuses.Keys).Select(static address => address.Split('@')[^1]).ToList();
+            var reason = statuses.GetValueOrDefault(self)?.NotServing ?? report?.AwaitedForBootstrap;
+            return "no server that responds is a member yet. "
+                + (silent is []
+                    ? "Wait until the group has formed, or add this server on a member"
+                    : $"Start the server at {string.Join(" and at ", silent)}, or check the network")
+                + (reason is null ? null : $". This server reports: {reason}");
+        }
 
         async Task<RaftStatus?> AskAsync(string address, GetStatus request)
         {
@@ -119,6 +144,13 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
                     incompatible[address] = reason;
                 }
 
+                // The response to a forwarded request is about another server.
+                _ = (response, request.MayBeForwarded) switch
+                {
+                    (Messages.Unavailable down, false) => outages.TryAdd(address, down.Reason),
+                    (RaftStatus status, false) => statuses.TryAdd(address, status),
+                    _ => false,
+                };
                 return response as RaftStatus;
             }
             catch (AskTimeoutException)
@@ -138,7 +170,9 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         if (weakest.Tolerance < 0)
         {
             var lost = Groups.Count(static group => group.Tolerance < 0);
-            return Groups.Length == 1 ? "the group cannot serve" : $"{lost} of {Groups.Length} groups cannot serve";
+            var observer = weakest.Observer is { } id ? GroupHealth.Label(id) : "this server";
+            return (Groups.Length == 1 ? "the group cannot serve" : $"{lost} of {Groups.Length} groups cannot serve")
+                + (Groups.Any(static group => group.IsOutageUnconfirmed) ? $", as far as {observer} can see" : null);
         }
 
         var isLimiting = Groups.Any(group => group.Tolerance != weakest.Tolerance);

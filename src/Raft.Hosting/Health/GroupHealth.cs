@@ -31,6 +31,9 @@ internal enum MemberState
     /// <summary>It runs a release of the library that does not support the group's level, its data or its protocol.</summary>
     Incompatible,
 
+    /// <summary>Its process responds, but its node does not run, as while it starts, or after its journal has failed.</summary>
+    Unavailable,
+
     Unreachable,
 }
 
@@ -42,6 +45,9 @@ internal sealed record MemberHealth(Server Server, MemberState State, RaftStatus
 
     /// <summary>Why the member is <see cref="MemberState.Incompatible"/>, as the rest of a sentence about it.</summary>
     public string? Incompatibility { get; init; }
+
+    /// <summary>Why the member is <see cref="MemberState.Unavailable"/>.</summary>
+    public string? Outage { get; init; }
 
     /// <summary>For an unreachable member, a server that still hears from it, preferably the leader; otherwise null.</summary>
     public ServerId? HeardBy { get; init; }
@@ -65,6 +71,14 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
 
     /// <summary>Whether no server has responded, not even the one that asked.</summary>
     public bool IsSilent { get; init; }
+
+    /// <summary>Says why no member is known, and what to do; null if members are known.</summary>
+    public string? Unformed { get; init; }
+
+    /// <summary>Whether the group may serve although its tolerance says otherwise, because a survey sees only so much.</summary>
+    public bool IsOutageUnconfirmed => Tolerance < 0
+        && (Leader is not ({ NotServing: not null } or { Configuration.IsWaiting: true })
+            || Members.Any(static member => member.State == MemberState.Unreachable));
 
     /// <summary>The remedy for a lost quorum, if it depends on the other groups.</summary>
     public string? Recovery { get; init; }
@@ -189,7 +203,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             var failed = Members.Where(static member => member.State >= MemberState.Full).ToList();
             if (Members.IsEmpty)
             {
-                return "no member is known. Wait for its bootstrap, or for this server to be added; /health has the reason";
+                return Unformed ?? "no member is known. Wait for its bootstrap, or for this server to be added";
             }
 
             if (OtherHistory is not null)
@@ -252,6 +266,18 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         });
         return new GroupHealth(name, leader, [.. members]) { IsSilent = statuses.Count == 0 };
     }
+
+    /// <summary>Names the members whose processes have responded that their nodes do not run.</summary>
+    /// <param name="reasons">The <see cref="MemberHealth.Outage"/> by address.</param>
+    public GroupHealth WithOutages(IReadOnlyDictionary<string, string> reasons) => this with
+    {
+        Members =
+        [
+            .. Members.Select(member => member.Status is null && reasons.TryGetValue(member.Server.Address, out var reason)
+                ? new MemberHealth(member.Server, MemberState.Unavailable, Status: null) { Outage = reason }
+                : member),
+        ],
+    };
 
     /// <summary>Names the members that responded without a status, because they run an incompatible release.</summary>
     /// <param name="reasons">The <see cref="MemberHealth.Incompatibility"/> by address.</param>
@@ -429,6 +455,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private static string AdviceFor(MemberHealth member) => member.State switch
     {
         MemberState.Unreachable => $"Start {member.Label}, or replace it",
+        MemberState.Unavailable => $"The process of {member.Label} runs, but not its node: {member.Outage!.TrimEnd('.')}",
         MemberState.Incompatible =>
             $"{member.Label} {member.Incompatibility}. Run the newest release on it, and keep its data",
         MemberState.Full or MemberState.Lagging when member.Status!.IsLogFull =>
@@ -484,7 +511,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
             return AdviceFor(incompatible);
         }
 
-        if (CountVoters(static state => state is not (MemberState.Empty or MemberState.Unreachable)) >= Quorum.SizeOf(Voters))
+        // A node that does not run may have lost its data.
+        var stopped = Members.RemoveAll(
+            static member => member is not { State: MemberState.Unavailable, Server.Suffrage: Suffrage.Voter });
+        if (CountVoters(static state => state is not (MemberState.Empty or MemberState.Unreachable)) - stopped.Length
+            >= Quorum.SizeOf(Voters))
         {
             var suspect = SlowMembers is null ? "the network between them" : "their disks";
             return Members.FirstOrDefault(static member => member.State == MemberState.Faulted) is { } faulted
@@ -493,7 +524,8 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         }
 
         var remedy = Recovery ?? (NewestSurvivors is [var survivor, ..] ? $"recover from {Label(survivor)}" : "restore a backup");
-        return $"Start the missing servers. Only if a majority is lost for good, {remedy} (docs/operations/lost-servers.md, "
-            + "Lost quorum)";
+        return string.Concat(stopped.Select(static member => $"{AdviceFor(member)}. "))
+            + $"Start the missing servers. Only if a majority is lost for good, {remedy} "
+            + "(docs/operations/lost-servers.md, Lost quorum)";
     }
 }

@@ -122,6 +122,13 @@ internal static class VerdictInputs
         yield return ("that no server responds", silent.Needs(leader.ServerId));
         yield return ("the weakest group", new ClusterHealth([health, silent]).State == ClusterHealth.Unavailable);
 
+        var isolated = GroupHealth.Of(health.Name, [leader with { Role = RaftRole.Follower }]);
+        yield return ("that the others may serve unseen", Shows(isolated, "can see") && Shows(isolated, "may still serve"));
+
+        var failed = leader.Configuration.Servers.First(server => server.Id != leader.ServerId);
+        var outages = new Dictionary<string, string> { [failed.Address] = Reason };
+        yield return ("a node's failure", Shows(Change(health, [failed.Id], static _ => null).WithOutages(outages), Reason));
+
         var single = health with { Members = health.Members.RemoveAll(member => member.Server.Id != leader.ServerId) };
         var mixed = new ClusterHealth([single, health with { Nonmembers = Reason }]);
         yield return ("a group that is not the weakest", mixed.State == ClusterHealth.Degraded);

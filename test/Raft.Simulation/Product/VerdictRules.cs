@@ -82,6 +82,17 @@ internal sealed class VerdictRules(Service service)
 
         links.ForEach(link => network.Heal(link.From, link.To));
         await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+        if (await NamesCutAsync())
+        {
+            await Cluster.DelayAsync(MaxDelay);
+            if (await NamesCutAsync())
+            {
+                Cluster.Report($"the verdict keeps a cut that has ended; {group}");
+            }
+        }
+
+        async Task<bool> NamesCutAsync() =>
+            (await SurveyAsync()).Problem?.Contains("cannot reach", StringComparison.Ordinal) == true;
 
         Task<GroupHealth> SurveyAsync() => service.Deployment.SurveyAsync(leader.Id);
     }

@@ -266,6 +266,14 @@ internal static class Samples
         {
             Archive = new() { RetentionProblem = "kept", Record = new("7-0-0", [new(5, 131)], ["a.log"], 5, "lost", 9) },
         }),
+        ("RaftStatus/missing", new RaftStatus(
+            "bank", new ServerId("n2"), RaftRole.Follower, 300, default, default, null, 0, 0, 0, 0, 0, 0, Servers, 0, null, [])
+        {
+            Archive = new()
+            {
+                Record = new("7-0-0", [], [], 5, "lost", 9) { Missing = [new("7-0-0", new(5, 131)), new("6-0-0", null)] },
+            },
+        }),
         ("ReadExport", new ReadExport(7, 65_536)),
         ("ExportChunk", new ExportChunk(131, 2, Bytes("chunk"), 0xFEDCBA98, IsLast: true) { StateMachine = "Bank" }),
         ("ReadChanges", new ReadChanges(131, Bytes("user/")) { Wait = TimeSpan.FromSeconds(1) }),
