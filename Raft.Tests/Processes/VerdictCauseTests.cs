@@ -44,6 +44,6 @@ public sealed class VerdictCauseTests(ITestOutputHelper output)
         Assert.Matches($"is empty.*recover from {survivor.Id}", refusal.Text);
     }
 
-    private static Task AwaitVerdictAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(async () =>
-        Assert.Contains(text, (await host.Client.GetPathAsync("/cluster")).Text, StringComparison.Ordinal));
+    private static Task<TimeSpan> AwaitVerdictAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(
+        async () => Assert.Contains(text, (await host.Client.GetPathAsync("/cluster")).Text, StringComparison.Ordinal));
 }

@@ -184,7 +184,8 @@ internal sealed class ApplicationGroups
 
     private Served CreateServed() => new(
         new(CreateGroups),
-        new(() => new BackupEndpoints(CreateBackupClient(RuntimeOf(_services)), RuntimeOf(_services)?.Archive, _settings)),
+        new(() => new BackupEndpoints(
+            CreateBackupClient(RuntimeOf(_services)), RuntimeOf(_services)?.Archive, () => Servers, _settings)),
         new(CreateKeyGroups));
 
     private ImmutableArray<Group> CreateGroups()

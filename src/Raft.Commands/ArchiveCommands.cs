@@ -227,7 +227,7 @@ internal sealed class ArchiveCommands(ServerOptions options)
         }
 
         using var servers = options.ServersOf(parsed);
-        var omitted = (await servers.GetAsync<GroupList>("/groups", CancellationToken.None)).Groups
+        var omitted = (await servers.GetAsync<GroupCatalog>("/groups", CancellationToken.None)).Groups
             .Select(static group => group.Name)
             .Except(included);
         foreach (var group in omitted)

@@ -98,7 +98,7 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
 
     private static async Task<string?> FindKeyProblemAsync(FailoverHttpClient server, CancellationToken cancellationToken)
     {
-        var cluster = await server.GetAsync<ClusterView>("/cluster", cancellationToken);
+        var cluster = await server.GetAsync<VerdictView>("/cluster", cancellationToken);
         return cluster.KeyProblem is { } problem
             ? $"{cluster.Server} may have the last copy of its encryption key: {problem}"
             : null;
@@ -143,7 +143,7 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
         var wasSpare = false;
         while (true)
         {
-            var cluster = await server.GetAsync<ClusterView>("/cluster", cancellationToken);
+            var cluster = await server.GetAsync<VerdictView>("/cluster", cancellationToken);
             var names = cluster.NeededBy;
             var groups = cluster.Groups.Where(group => names.Contains(group.Name)).ToList();
             if (groups.Count == 0 && wasSpare)
@@ -180,7 +180,7 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
     /// <summary>Returns a group that needs a server however long it waits, or null.</summary>
     private async Task<string?> FindFragileGroupAsync(string id)
     {
-        foreach (var group in (await server.GetAsync<ClusterView>("/cluster", cancellationToken)).Groups)
+        foreach (var group in (await server.GetAsync<VerdictView>("/cluster", cancellationToken)).Groups)
         {
             var voters = ListVoters(group);
             if (voters.Count < 3 && voters.Contains(id))
@@ -259,7 +259,7 @@ internal sealed class PrepareStopCommand(FailoverHttpClient server, TextWriter o
     /// <summary>Returns what the contacted server has learned about a group from all of its servers.</summary>
     private async Task<GroupView> GetGroupAsync(string name)
     {
-        var cluster = await server.GetAsync<ClusterView>($"/cluster?group={name}", cancellationToken);
+        var cluster = await server.GetAsync<VerdictView>($"/cluster?group={name}", cancellationToken);
         return cluster.Groups.First(group => group.Name == name);
     }
 

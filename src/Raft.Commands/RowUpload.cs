@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Raft.Tables.Formats;
 using Raft.Tables.Inspection;
 

@@ -134,7 +134,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         }
 
         using var servers = ServersOf(parsed);
-        var all = (await servers.GetAsync<GroupList>("/groups", cancellationToken)).Groups
+        var all = (await servers.GetAsync<GroupCatalog>("/groups", cancellationToken)).Groups
             .Select(static group => group.Name)
             .ToList();
         return all.Count > 0 ? [.. all] : throw new HttpRequestException("the process is only a client; contact a server");

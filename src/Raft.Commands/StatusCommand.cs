@@ -35,7 +35,7 @@ internal static class StatusCommand
 
             // The verdict bypasses the console, which would wrap it.
             var response = await servers.GetJsonAsync(path, cancellationToken);
-            var cluster = response.Read<ClusterView>();
+            var cluster = response.Read<VerdictView>();
             await parsed.Output().WriteLineAsync(asJson ? response.ToString() : cluster.Verdict);
             if (!asJson)
             {
@@ -74,7 +74,7 @@ internal static class StatusCommand
         {
             try
             {
-                var cluster = await servers.GetAsync<ClusterView>(path, cancellationToken);
+                var cluster = await servers.GetAsync<VerdictView>(path, cancellationToken);
                 live.UpdateTarget(new Rows(new Text(cluster.Verdict), DetailsOf(cluster)));
             }
             catch (HttpRequestException exception)
@@ -90,7 +90,7 @@ internal static class StatusCommand
         }
     }
 
-    private static Rows DetailsOf(ClusterView cluster)
+    private static Rows DetailsOf(VerdictView cluster)
     {
         var groups = cluster.Groups;
         var table = groups is [var only] ? MemberTable(only) : GroupTable(groups);

@@ -134,7 +134,7 @@ internal sealed class TableCommands(ServerOptions options)
             var path = $"/groups/{group}/tables/{Uri.EscapeDataString(table)}/rows?{DataOptions.LargestPage}";
             await foreach (var page in _data.RequestPagesAsync(parsed, HttpMethod.Get, path, cancellationToken))
             {
-                foreach (var row in page.Read<RowPage>().Rows)
+                foreach (var row in page.Read<RowList>().Rows)
                 {
                     await PrintAsync(parsed, group, row);
                 }

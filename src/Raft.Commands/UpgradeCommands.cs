@@ -16,7 +16,7 @@ internal static class UpgradeCommands
             using var servers = options.ServersOf(parsed, Timeout);
 
             // One group at the new level would end the rollback of the whole process, so all are checked first.
-            var obstacles = (await servers.GetAsync<ClusterView>("/cluster", cancellationToken)).Groups
+            var obstacles = (await servers.GetAsync<VerdictView>("/cluster", cancellationToken)).Groups
                 .Where(group => groups.Contains(group.Name) && FindObstacle(group) is not null)
                 .Select(static group => $"in {group.Name}, {FindObstacle(group)}")
                 .ToList();

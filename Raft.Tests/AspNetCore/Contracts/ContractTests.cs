@@ -18,8 +18,8 @@ public sealed class ContractTests
         var recorded = JsonNode.Parse(await File.ReadAllTextAsync(path))!.AsObject();
         object[] responses =
         [
-            Read<InitResult>(), Read<KeyPage>(), Read<GroupList>(), Read<CheckView>(), Read<PeriodList>(), Read<CommandList>(),
-            Read<PreviewList>(), Read<BaseList>(), Read<CancelResult>(), Read<EraseResult>(), Read<ClusterView>(),
+            Read<InitResult>(), Read<KeyPage>(), Read<GroupCatalog>(), Read<CheckView>(), Read<PeriodList>(), Read<CommandList>(),
+            Read<PreviewList>(), Read<BaseList>(), Read<CancelResult>(), Read<EraseResult>(), Read<VerdictView>(),
             recorded[nameof(ErrorBody)]!.AsObject().FindError()!,
         ];
 

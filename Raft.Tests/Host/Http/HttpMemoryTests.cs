@@ -25,6 +25,12 @@ public sealed class HttpMemoryTests
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
+    private static readonly JsonSerializerOptions Unchunked = new(JsonSerializerDefaults.Web)
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        WriteIndented = true,
+    };
+
     [Fact]
     public void Memory_budget_grants_a_reservation_fully_or_not_at_all()
     {
@@ -68,12 +74,7 @@ public sealed class HttpMemoryTests
     public async Task Long_string_is_written_unchanged_and_takes_little_more_memory_than_its_JSON(string unit)
     {
         var body = new { Value = string.Concat(Enumerable.Repeat(unit, MiB / unit.Length)) };
-        var options = new JsonSerializerOptions(JsonSerializerDefaults.Web)
-        {
-            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-            WriteIndented = true,
-        };
-        var expected = Encoding.UTF8.GetBytes($"{JsonSerializer.Serialize(body, options)}\n");
+        var expected = Encoding.UTF8.GetBytes($"{JsonSerializer.Serialize(body, Unchunked)}\n");
         var written = new byte[expected.Length];
         var context = new DefaultHttpContext { Response = { Body = new MemoryStream(written) } };
 

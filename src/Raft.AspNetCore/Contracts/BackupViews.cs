@@ -1,5 +1,4 @@
 using Raft.Backups;
-using Raft.Backups.Archiving;
 
 namespace Raft.AspNetCore.Contracts;
 

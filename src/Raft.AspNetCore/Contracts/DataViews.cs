@@ -9,7 +9,7 @@ internal sealed record TableGroup(
     string Name, long Bytes, List<TableSummary> Tables, EffectSummary Timers, EffectSummary Outbox, long IdempotencyKeys,
     List<RequestSummary> Requests);
 
-internal sealed record RowPage(List<RowView> Rows, string? Cursor);
+internal sealed record RowList(List<RowView> Rows, string? Cursor);
 
 /// <summary>The result of retrying or dropping one page of timers or messages.</summary>
 internal sealed record EffectChangeResult(

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http.Features;
 using Raft.Actors.Client;
+using Raft.Actors.Startup;
 using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
@@ -13,7 +14,8 @@ namespace Raft.AspNetCore.Endpoints;
 /// The endpoints of all groups together: <c>POST /backup</c> downloads a backup, and <c>POST /restore</c> restores one. Each
 /// is a single request that any server can serve, so both work through a load balancer.
 /// </summary>
-internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archive, EndpointSettings settings)
+internal sealed class BackupEndpoints(
+    BackupClient client, ArchiveClient? archive, Func<IEnumerable<StartedServer>> getServers, EndpointSettings settings)
 {
     /// <summary>The header by which a caller takes responsibility for encrypting a backup.</summary>
     public const string AcceptUnencrypted = "X-Raft-Accept-Unencrypted";
@@ -77,10 +79,9 @@ internal sealed class BackupEndpoints(BackupClient client, ArchiveClient? archiv
     }
 
     /// <summary>Says why a group has no leader. After lost disks, the remedy is a recovery or a restore, and not init.</summary>
-    private static async Task<string?> FindOutageAsync(HttpContext context)
+    private async Task<string?> FindOutageAsync(HttpContext context)
     {
-        var cluster = await ClusterEndpoints.SurveyAsync(
-            ApplicationGroups.ServersOf(context.RequestServices), context.RequestAborted);
+        var cluster = await ClusterEndpoints.SurveyAsync(getServers(), context.RequestAborted);
         return cluster.Groups.RemoveAll(static group => group.Leader is not null) is [_, ..] leaderless
             ? $"init changed nothing, because it needs a leader. The verdict is {new ClusterHealth(leaderless).Verdict}"
             : null;

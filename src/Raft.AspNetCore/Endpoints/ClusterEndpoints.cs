@@ -34,7 +34,7 @@ internal static class ClusterEndpoints
         routes.MapGet("/groups", context => JsonResponse.WriteAsync(
             context,
             StatusCodes.Status200OK,
-            new GroupList([.. resolve().Select(server => new ListedGroup(server.Settings.Group, kindOf(server)))])));
+            new GroupCatalog([.. resolve().Select(server => new ListedGroup(server.Settings.Group, kindOf(server)))])));
     }
 
     public static async Task<ClusterHealth> SurveyAsync(IEnumerable<StartedServer> servers, CancellationToken aborted)
@@ -68,7 +68,7 @@ internal static class ClusterEndpoints
         context.Response.Headers.CacheControl = "no-store";
         var advice = local.SelectMany(static health => health.Advice.Values).Distinct()
             .Append(UpgradeProgress.Advise(cluster.Groups));
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new ClusterView(
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new VerdictView(
             cluster.Verdict,
             cluster.State,
             [.. advice.OfType<string>()],

@@ -62,7 +62,7 @@ internal static class TableEndpoints
     private static async Task<object> ReadRowsAsync(DataRequest request)
     {
         var page = await ReadAsync<RowView>(request, request.ToQuery(DataSubject.Rows));
-        return new RowPage(page.Items, DataRequest.Format(page.Next));
+        return new RowList(page.Items, DataRequest.Format(page.Next));
     }
 
     private static async Task<object> ReadHistoryAsync(DataRequest request)

@@ -4,7 +4,7 @@ namespace Raft.AspNetCore.Contracts;
 // new one must be nullable, because the previous release does not send it.
 
 /// <summary>The response of <c>GET /cluster</c>.</summary>
-internal sealed record ClusterView(
+internal sealed record VerdictView(
     string Verdict, string State, IReadOnlyList<string>? Advice, int Tolerance, string LimitedBy, string Server,
     IReadOnlyList<string> NeededBy, string? KeyProblem, IReadOnlyList<GroupView> Groups);
 
@@ -20,7 +20,7 @@ internal sealed record UpgradeView(
     string? SilentMember, bool IsFinished, string Summary);
 
 /// <summary>The response of <c>GET /groups</c>.</summary>
-internal sealed record GroupList(IReadOnlyList<ListedGroup> Groups);
+internal sealed record GroupCatalog(IReadOnlyList<ListedGroup> Groups);
 
 internal sealed record ListedGroup(string Name, string Kind);
 
