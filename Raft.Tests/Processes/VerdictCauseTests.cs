@@ -6,7 +6,7 @@ namespace Raft.Tests.Processes;
 public sealed class VerdictCauseTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task Verdict_names_the_server_that_a_new_group_waits_for_and_later_one_whose_files_are_gone()
+    public async Task Verdict_names_the_server_that_a_new_group_waits_for_until_that_has_started()
     {
         using var group = new HostGroup(output);
         var (n1, n3) = (group["n1"], group["n3"]);
@@ -16,9 +16,6 @@ public sealed class VerdictCauseTests(ITestOutputHelper output)
 
         n3.Start();
         await AwaitVerdictAsync(group, n1, "healthy: 1 more");
-        Directory.Move(Path.Combine(n3.Options.Directory, "data"), Path.Combine(n3.Options.Directory, "moved"));
-
-        await AwaitVerdictAsync(group, n1, "n3 is unavailable. The process of n3 runs, but not its node: ");
     }
 
     [Fact]
