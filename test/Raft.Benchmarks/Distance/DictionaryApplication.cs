@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -11,6 +12,8 @@ namespace Raft.Benchmarks.Distance;
 /// <summary>An application with a dictionary, which it serves at the same routes as the host serves its keys.</summary>
 internal static class DictionaryApplication
 {
+    private const string Group = "collections";
+
     public static async Task<int> RunAsync()
     {
         var builder = WebApplication.CreateSlimBuilder();
@@ -20,7 +23,7 @@ internal static class DictionaryApplication
         builder.Configuration["Raft:Admission:MaxCommandBytes"] = "1MiB";
         builder.Services.AddRaft(static raft => raft.AddDictionary<string, byte[]>("files"));
         var app = builder.Build();
-        app.MapGet("/status", static async ([FromKeyedServices("collections")] RaftClient client) =>
+        app.MapGet("/status", static async ([FromKeyedServices(Group)] RaftClient client) =>
             new { Leader = (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value });
         app.MapPut("/quota", static (IReplicatedDictionary<string, byte[]> files) => files.SetQuotaAsync(2L << 30));
         app.MapPut("/kv/{key}", static async (string key, HttpRequest request, IReplicatedDictionary<string, byte[]> files) =>
@@ -29,10 +32,14 @@ internal static class DictionaryApplication
             await request.Body.ReadExactlyAsync(value);
             await files.SetAsync(key, value);
         });
-        app.MapGet("/kv/{key}", static async (string key, string? consistency, IReplicatedDictionary<string, byte[]> files) =>
+        app.MapGet("/kv/{key}", static async (string key, IReplicatedDictionary<string, byte[]> files) =>
+            await files.GetAsync(key) is { } entry ? Results.Bytes(entry.Value) : Results.NotFound());
+        app.MapGet("/health/ready", static async (RaftRuntime runtime) =>
         {
-            var entry = await (consistency is null ? files.GetAsync(key) : files.GetAsync(key, ReadConsistency.Follower));
-            return entry is null ? Results.NotFound() : Results.Bytes(entry.Value);
+            // A read would not show this, because the client takes it to another server.
+            var leader = await runtime.GetClient(Group).RequestAsync<RaftStatus>(new GetStatus { MayBeForwarded = true });
+            var own = await runtime.GetServer(Group).Ask<object>(new GetStatus(), TimeSpan.FromSeconds(10));
+            return own is RaftStatus status && status.LastApplied >= leader.CommitIndex ? Results.Ok() : Results.StatusCode(503);
         });
         app.MapGet("/watch", static async (HttpContext context, IReplicatedDictionary<string, byte[]> files) =>
         {

@@ -98,7 +98,7 @@ internal sealed class DistanceTrial(DistantGroup group, TimeSpan roundTrip) : ID
         return ("32 writers of 256 KiB, MiB/s", (double)each * LargeWriters * LargeValue / MiB / clock.Elapsed.TotalSeconds);
     }
 
-    /// <summary>Measures the time from the start of a follower with an empty disk until it serves reads itself.</summary>
+    /// <summary>Measures the time from the start of a follower with an empty disk until it has caught up.</summary>
     public async Task<(string, double)> MeasureCatchUpAsync()
     {
         const string name = "an empty server fetches the state, s";
@@ -111,7 +111,7 @@ internal sealed class DistanceTrial(DistantGroup group, TimeSpan roundTrip) : ID
         Directory.Delete(group.DirectoryOf(Follower), recursive: true);
         var clock = Stopwatch.StartNew();
         group.Start(Follower).DiscardOutput();
-        await HttpHosts.UntilAsync(() => TrySendAsync(group.NewGet(Follower, "a?consistency=follower")));
+        await HttpHosts.UntilAsync(() => TrySendAsync(new(HttpMethod.Get, $"{group.UrlOf(Follower)}/health/ready")));
         return (name, clock.Elapsed.TotalSeconds);
     }
 
