@@ -10,7 +10,9 @@ internal sealed class CompareCommand(CommandOptions options, Side[] sides)
 {
     private const int WarmUpSecondsPerWorkload = 4;
 
-    private readonly ComparedWorkload[] _workloads = ComparedWorkload.Choose(options.Text("workloads", "usual"));
+    private readonly ComparedWorkload[] _workloads = ComparedWorkload.Choose(
+        options.Text("workloads", sides.All(static side => side.Load == Side.ByCalls) ? "usual,follower-readers" : "usual"));
+
     private readonly Comparison _comparison = new([.. sides.Select(static side => side.Name)]);
     private readonly long _rounds = options.Number("rounds", 1);
     private readonly long _turns = options.Number("turns", 11);

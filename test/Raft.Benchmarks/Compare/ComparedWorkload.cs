@@ -23,15 +23,21 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
         new("mixed", "64 clients, 90/10 reads", 64, SmallCommand, 90),
     ];
 
+    private static readonly ComparedWorkload FollowerReaders =
+        new("follower-readers", "64 readers at a follower", 64, SmallCommand, 100) { IsAtFollower = true };
+
     /// <summary>Additional client counts for the curve of throughput versus outstanding requests.</summary>
     private static readonly ComparedWorkload[] CurvePoints =
         [.. ((int[])[4, 16, 256, 4096, 10_000]).Select(
             static clients => new ComparedWorkload($"{clients}", $"{clients} outstanding", clients, SmallCommand))];
 
+    /// <summary>Whether the clients run in a follower's process, wherever the side's others do.</summary>
+    public bool IsAtFollower { get; private init; }
+
     public bool IsOnCurve => Bytes == SmallCommand && PercentReads == 0;
 
     public static IEnumerable<string> Keys =>
-        [.. Defaults.Concat(CurvePoints).Select(static workload => workload.Key), "usual", "curve"];
+        [.. Defaults.Concat(CurvePoints).Append(FollowerReaders).Select(static workload => workload.Key), "usual", "curve"];
 
     /// <summary>Parses a comma-separated list of workload keys.</summary>
     /// <exception cref="UsageException">A key is unknown.</exception>
@@ -40,6 +46,7 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
     private static IEnumerable<ComparedWorkload> Named(string key) => key switch
     {
         "usual" => Defaults,
+        "follower-readers" => [FollowerReaders],
         "curve" => Defaults.Concat(CurvePoints)
             .Where(static workload => workload.IsOnCurve)
             .OrderBy(static workload => workload.Clients),

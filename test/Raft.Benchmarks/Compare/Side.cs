@@ -72,8 +72,13 @@ internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
             throw new UsageException($"the side {Name} sends only records; use --workloads 1,64,1024");
         }
 
+        if (workload.IsAtFollower && Load != ByCalls)
+        {
+            throw new UsageException($"the side {Name} sends only to the leader; leave out --workloads {workload.Key}");
+        }
+
         var leader = await group.LeaderAsync();
-        var node = Placement switch
+        var node = (workload.IsAtFollower ? ClientPlacement.Follower : Placement) switch
         {
             ClientPlacement.Leader => leader,
             ClientPlacement.Follower => group.Running.First(other => other != leader),

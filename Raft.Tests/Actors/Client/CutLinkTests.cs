@@ -1,6 +1,7 @@
 using Raft.TestKit.Servers;
+using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Distance;
+namespace Raft.Tests.Actors.Client;
 
 /// <summary>Tests that a client is served if it reaches a leader with a majority, or one of its followers.</summary>
 public sealed class CutLinkTests

@@ -1,7 +1,7 @@
 using Raft.TestKit.Network;
-using Raft.TestKit.Servers;
+using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Distance;
+namespace Raft.Tests.Actors.Replication;
 
 /// <summary>Tests that entries and snapshots fill a link of any bandwidth, but are sent once and build no long queue.</summary>
 public sealed class ThinLinkTests
@@ -80,7 +80,7 @@ public sealed class ThinLinkTests
         {
             Snapshots = settings.Snapshots with { TrailingEntries = 0, TrailingBytes = 0, MaxTransferRate = maxRate },
         });
-        SimulatedServer follower = sites.Followers[0];
+        var follower = sites.Followers[0];
         sites.Group.Kill(follower);
         Write(sites, 8 * MiB, 256 << 10, isCompressible);
         sites.Run(seconds: 30);

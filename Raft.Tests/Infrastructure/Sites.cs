@@ -4,9 +4,8 @@ using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
-using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Actors.Distance;
+namespace Raft.Tests.Infrastructure;
 
 /// <summary>A group in virtual time, with each server at a site of its own, and the library's real client actors.</summary>
 internal sealed class Sites

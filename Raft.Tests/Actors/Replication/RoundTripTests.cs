@@ -1,4 +1,6 @@
-namespace Raft.Tests.Actors.Distance;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Actors.Replication;
 
 /// <summary>Counts the round trips that requests take on a long link, in virtual time.</summary>
 public sealed class RoundTripTests

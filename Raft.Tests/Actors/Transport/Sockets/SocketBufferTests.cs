@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Raft.Actors.Transport.Sockets;
 
-namespace Raft.Tests.Actors.Distance;
+namespace Raft.Tests.Actors.Transport.Sockets;
 
 /// <summary>Tests that the kernel sizes the socket buffers, unless the user has set them.</summary>
 public sealed class SocketBufferTests
