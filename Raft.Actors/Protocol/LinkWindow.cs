@@ -28,6 +28,9 @@ internal sealed class LinkWindow(int minBytes)
 
     public bool HasRoom => _sent - _delivered < Limit;
 
+    /// <summary>Whether so little is in flight that it cannot have held up any link.</summary>
+    public bool IsNearlyEmpty => _sent - _delivered < minBytes / 4;
+
     /// <summary>How long the oldest message should take, once those before it have arrived; zero if that is unknown.</summary>
     public TimeSpan ExpectedTime => _inFlight.TryPeek(out var oldest) && _roundTrip is { } roundTrip
         ? roundTrip + TimeSpan.FromSeconds(_bytesPerSecond > 0 ? (oldest.SentWith - _delivered) / _bytesPerSecond : 0)

@@ -426,7 +426,16 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        _progress.OnTimeout();
+        if (_window.IsNearlyEmpty)
+        {
+            // Sending a few bytes twice costs less than the round trip of a probe without them.
+            _progress.OnLoss();
+        }
+        else
+        {
+            _progress.OnTimeout();
+        }
+
         BackOff();
         ReportProgress();
     }

@@ -112,6 +112,7 @@ public sealed class DeclaredSettingsTests
     private static (string Text, object Value) OtherValue(DeclaredSetting setting, object? value) => value switch
     {
         null => ("7", 7),
+        0L when setting.Path == "raft.snapshots.max-transfer-rate" => ("1MiB", 1L << 20),
         int number => (Format(setting, number + 1), number + 1),
         long number => (Format(setting, number + 1), number + 1),
         TimeSpan span => (Format(setting, (long)span.TotalMilliseconds + 1), span + TimeSpan.FromMilliseconds(1)),

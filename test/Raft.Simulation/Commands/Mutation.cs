@@ -409,8 +409,8 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForLocks("locks: tokens decrease after an import", "StateMachine/Coordinator.cs",
             "Math.Max(_lastToken + 1, revision)", "revision % 1_000_000"),
         ForProduct("liveness: only a long request detects a dead leader", "Client/RaftClientActor.Probes.cs",
-            "        _probes.Remove(probe.Address);\n",
-            "        _probes.Remove(probe.Address);\n"
+            "        open.Remove(probe.Address);\n",
+            "        open.Remove(probe.Address);\n"
                 + "if (response is null || (_servers.Leader ?? probe.Address) != probe.Address) { return; }\n")
             with { Needs = "ledger" },
         ForProduct(
@@ -469,7 +469,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
         ForProduct("recovery: verify compares only stored hashes", "Node/Services/Integrity/ConsistencyChecks.cs",
             "Scrubs: true", "Scrubs: false") with { Needs = "entities,damage,verify" },
         ForProduct("recovery: verify waits for a server that is down", "Client/RaftClientActor.Probes.cs",
-            "return mayResend && _probes", "return false && _probes") with { Needs = "ledger" },
+            "return mayResend && (isSilent", "return false && (isSilent") with { Needs = "ledger" },
         ForProduct("recovery: another state machine's backup is restored", "StateMachine/Loading/RestorePreparation.cs",
             "name != state.StateMachineName", "name.Length < 0")
             with { Needs = "ledger,wrong restore" },

@@ -54,6 +54,7 @@ public sealed class ReferenceConfTests
         ("servers", _) => ("""[{ id = n7, address = "akka.tcp://raft@n7:1" }]""", "n7@akka.tcp://raft@n7:1"),
         ("metadata", _) => ("{ http = a }", "[http, a]"),
         ("state-machine.max-version", _) => ("7", 7L),
+        ("snapshots.max-transfer-rate", _) => ("1MiB", 1L << 20),
         ("leader-lease-timeout", TimeSpan span) => ("501ms", span + Milliseconds(1)),
         ("heartbeat-timeout", TimeSpan span) => ("999ms", span - Milliseconds(1)),
         (_, TimeSpan span) =>

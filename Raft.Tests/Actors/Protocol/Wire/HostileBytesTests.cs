@@ -91,7 +91,7 @@ public sealed class HostileBytesTests
             // Without its appended field, such a message is a whole one of an earlier release.
             var earlier = message switch
             {
-                HeartbeatResponse or SnapshotRestored => bytes.Length - 1,
+                HeartbeatResponse or SnapshotRestored or Apply or Read or InstallSnapshot or StateChunk => bytes.Length - 1,
                 CompleteRestore step => Serializer.ToBinary(step with { Saved = null }).Length - 1,
                 _ => bytes.Length,
             };
