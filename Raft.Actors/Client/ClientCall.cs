@@ -75,7 +75,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <inheritdoc cref="ClientRequest.Cancellation"/>
     public CancellationToken Cancellation { get; init; }
 
-    public RequestTelemetry Telemetry { get; init; }
+    public RequestTelemetry? Telemetry { get; init; }
 
     /// <summary>The failure that has arrived since the last attempt was sent; null if none has.</summary>
     public RaftFailure? AttemptFailure { get; private set; }

@@ -226,8 +226,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         ClientRequest? options = null)
     {
         var now = Now;
-        var telemetry = options is null ? default : new RequestTelemetry(_settings.Group, options, Sender, now);
-        var call = new ClientCall(++_lastNumber, telemetry.Propagate(request), mode, caller, now + timeout)
+        var telemetry = options is null ? null : RequestTelemetry.Start(_settings.Group, options, Sender, now);
+        var call = new ClientCall(++_lastNumber, telemetry?.Propagate(request) ?? request, mode, caller, now + timeout)
         {
             Telemetry = telemetry,
             Owner = session,
@@ -242,7 +242,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             // Reject the request here: Akka.Remote would silently drop every oversized attempt, and the outcome would be
             // unknown.
             var failure = new TooLarge(call.PayloadBytes, _frameBytes);
-            telemetry.OnResponse(failure, now);
+            telemetry?.OnResponse(failure, now);
             caller?.Tell(failure, Self);
             return call;
         }
@@ -282,7 +282,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         var now = Now;
         if (call.Attempts > 0)
         {
-            call.Telemetry.OnRetry(call.Attempts, call.Address, call.AttemptFailure);
+            call.Telemetry?.OnRetry(call.Attempts, call.Address, call.AttemptFailure);
         }
 
         var address = _servers.SelectServer(call, now);
@@ -537,7 +537,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         if (call.Caller is not null)
         {
-            call.Telemetry.OnResponse(response, Now);
+            call.Telemetry?.OnResponse(response, Now);
             call.Caller.Tell(response, Self);
         }
         else if (response is SessionRegistered registered)

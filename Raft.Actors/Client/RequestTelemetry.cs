@@ -4,28 +4,35 @@ using Raft.Actors.Common.Telemetry;
 
 namespace Raft.Actors.Client;
 
-/// <summary>Measures and traces one caller's request in a client's actor. The default value records nothing.</summary>
-internal readonly struct RequestTelemetry
+/// <summary>Measures and traces one caller's request in a client's actor.</summary>
+internal sealed class RequestTelemetry
 {
     // A stream's command may be retried for hours.
     private const int MaxRetryEvents = 32;
 
-    private readonly string? _group;
-    private readonly string? _kind;
+    private readonly string _group;
+    private readonly string _kind;
     private readonly TimeSpan _startedAt;
     private readonly Activity? _span;
     private readonly bool _ownsSpan;
 
-    /// <summary>Begins to measure a request. A watch's poll is left out, because it is meant to wait.</summary>
-    public RequestTelemetry(string group, ClientRequest request, IActorRef caller, TimeSpan now)
+    private RequestTelemetry(string group, ClientRequest request, IActorRef caller, TimeSpan now)
     {
-        _group = request.Request is ReadChanges ? null : group;
+        _group = group;
         _kind = request.Request switch { Apply => "apply", Read => "read", _ => "other" };
         _startedAt = now;
 
         // A task's span begins and ends on its caller's thread.
         _ownsSpan = caller is not ResponseTask;
         _span = _ownsSpan ? StartDetachedSpan(request.Request) : request.Span;
+    }
+
+    /// <summary>Begins to measure a request. Returns null if nothing listens, or for a poll, which is meant to wait.</summary>
+    public static RequestTelemetry? Start(string group, ClientRequest request, IActorRef caller, TimeSpan now)
+    {
+        var isObserved = Traces.Source.HasListeners() || Instruments.ClientDuration.Enabled || Instruments.ClientRetries.Enabled
+            || Instruments.ClientFailures.Enabled;
+        return isObserved && request.Request is not ReadChanges ? new(group, request, caller, now) : null;
     }
 
     /// <summary>Returns the request to send to the servers.</summary>
@@ -38,11 +45,6 @@ internal readonly struct RequestTelemetry
     /// <param name="failure">Its failure; null if it had no response.</param>
     public void OnRetry(int attempt, string address, RaftFailure? failure)
     {
-        if (_group is null)
-        {
-            return;
-        }
-
         var reason = failure?.GetType().Name ?? "NoResponse";
         Instruments.ClientRetries.Add(1, new("group", _group), new("request", _kind), new("reason", reason));
         if (_span is { IsAllDataRequested: true, IsStopped: false } && attempt <= MaxRetryEvents)
@@ -54,11 +56,6 @@ internal readonly struct RequestTelemetry
     /// <summary>Records the response that the caller is about to get.</summary>
     public void OnResponse(object response, TimeSpan now)
     {
-        if (_group is null)
-        {
-            return;
-        }
-
         var failure = response as RaftFailure;
         var outcome = failure?.Outcome switch
         {

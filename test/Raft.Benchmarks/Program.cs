@@ -109,7 +109,7 @@ static int Usage()
                      [--only restart,restart-replay,blocked,reset,reset-forwarded,burst,delay,kill,kill-proxied,pool-WAY]
                      [--against DIRECTORY] [--turns N]
           distance  reads, watches, large writes and a catch-up with a delay between the servers, versus etcd, which must be
-                    installed; needs Linux and ip; run it behind 'unshare -rn'; 6 minutes
+                    installed; needs Linux and ip; run it behind 'unshare -rn'; 10 minutes
                     [--sides host,application,etcd, each with an optional @EXECUTABLE] [--phases requests,watch,writes,catch-up]
                     [--round-trip MILLISECONDS] [--turns N] [--size 128MiB] [--values random|text]
                     [--bandwidth MBIT/S during the catch-up]

@@ -16,6 +16,9 @@ internal sealed class DistanceTrial(DistantGroup group, TimeSpan roundTrip) : ID
 
     private static readonly TimeSpan LoadTime = TimeSpan.FromSeconds(2);
 
+    // Until the runtime has optimized this path, its compiler competes with the servers for the cores.
+    private static readonly TimeSpan WatchWarmUpTime = TimeSpan.FromSeconds(20);
+
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, ActivityHeadersPropagator = null });
     private int _leader;
 
@@ -58,11 +61,23 @@ internal sealed class DistanceTrial(DistantGroup group, TimeSpan roundTrip) : ID
         using var request = group.NewWatch(Follower, "w");
         using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         using var lines = new StreamReader(await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync());
+        for (var warmUp = Stopwatch.StartNew(); warmUp.Elapsed < WatchWarmUpTime;)
+        {
+            await MeasureChangeAsync(TimeSpan.FromMilliseconds(5));
+        }
+
         List<double> times = [];
         while (times.Count < 41)
         {
             // An idle group has no later entries that could carry the commit index.
-            await Task.Delay(TimeSpan.FromMilliseconds(70) + roundTrip);
+            times.Add(await MeasureChangeAsync(TimeSpan.FromMilliseconds(70) + roundTrip));
+        }
+
+        return ("from a write to a follower's watch, ms", Comparison.Median(times));
+
+        async Task<double> MeasureChangeAsync(TimeSpan pause)
+        {
+            await Task.Delay(pause);
             var value = RandomNumberGenerator.GetItems<byte>("0123456789"u8, 12);
             var clock = Stopwatch.StartNew();
             var write = SendAsync(group.NewPut(_leader, "w", value));
@@ -72,11 +87,10 @@ internal sealed class DistanceTrial(DistantGroup group, TimeSpan roundTrip) : ID
                 line = await lines.ReadLineAsync() ?? throw new InvalidOperationException("the watch has ended");
             }
             while (!line.Contains(Convert.ToBase64String(value), StringComparison.Ordinal));
-            times.Add(clock.Elapsed.TotalMilliseconds);
+            var time = clock.Elapsed.TotalMilliseconds;
             await write;
+            return time;
         }
-
-        return ("from a write to a follower's watch, ms", Comparison.Median(times));
     }
 
     /// <summary>Fills the group with large values.</summary>
