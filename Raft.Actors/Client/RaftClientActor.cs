@@ -194,7 +194,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private void Refuse(ClientRequest request, RaftFailure failure)
     {
         var now = Now;
-        new RequestTelemetry(_settings.Group, request, Sender, now).OnResponse(failure, now);
+        RequestTelemetry.Start(_settings.Group, request, Sender, now)?.OnResponse(failure, now);
         request.ResponseRefOf(Sender).Tell(failure, Self);
     }
 
