@@ -368,7 +368,7 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
                 var reader = ReaderOn(Connect());
                 var client = new ArchiveClient([reader.Group.Backup], [reader], static _ => string.Empty);
                 _isClosing = true;
-                if (await Cluster.TryAsync(client.CloseTimelineAsync(service.Name, named.TrimEnd('\''))))
+                if (await Cluster.TryAsync(client.CloseTimelineAsync(service.Name, named.Split('\'')[0])))
                 {
                     Cluster.Coverage.Count("timeline closed", named);
                 }

@@ -103,7 +103,7 @@ public sealed class MetricNamesTests
         server.Effects = new EffectStatus();
         server.DescribeArchive = static () => new ArchiveStatus { Lag = TimeSpan.Zero };
 
-        var request = new RequestTelemetry(group, new ClientRequest(new GetStatus()), ActorRefs.Nobody, TimeSpan.Zero);
+        var request = RequestTelemetry.Start(group, new ClientRequest(new GetStatus()), ActorRefs.Nobody, TimeSpan.Zero)!;
         request.OnRetry(1, "a", failure: null);
         request.OnResponse(new Overloaded(1, TimeSpan.Zero), TimeSpan.Zero);
         return server;
