@@ -38,6 +38,10 @@ internal sealed partial class RaftNode
         var (leader, services) = (_leader!, _services.Leader!);
         switch (message)
         {
+            case GetStatus or GetLeader:
+                OnRequest((IRaftRequest)message);
+                break;
+
             // AdmissionController appends a client's command to the log in memory. After this message, Settle requests a flush,
             // and OnFlush writes the entry and passes it to the replicators. Once it is committed, EntryApplier responds.
             case IRaftRequest request:

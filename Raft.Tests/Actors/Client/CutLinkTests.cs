@@ -100,6 +100,20 @@ public sealed class CutLinkTests
         Assert.IsType<Applied>(sites.Ask(follower, new Apply(1L) { MayBeForwarded = true }).Response);
     }
 
+    [Fact]
+    public void Every_member_returns_the_leaders_own_response_to_a_sender_that_asks()
+    {
+        var sites = new Sites(3, RoundTrip);
+
+        Assert.All(sites.Group.Servers, server =>
+        {
+            var status = sites.Ask(sites.At(server), new GetStatus { MayBeForwarded = true }).Response;
+            var leader = sites.Ask(sites.At(server), new GetLeader { MayBeForwarded = true }).Response;
+            Assert.Equal(sites.Leader.Id, Assert.IsType<RaftStatus>(status).ServerId);
+            Assert.Equal(sites.Leader.Id, Assert.IsType<LeaderInfo>(leader).LeaderId);
+        });
+    }
+
     /// <summary>Cuts links, by numbers of which 0 is the leader's. A client of each reach starts before and after that.</summary>
     private static void CheckPattern(int count, IEnumerable<(int From, int To)> cuts)
     {

@@ -29,6 +29,40 @@ public sealed class CutLinkVerdictTests
         Assert.DoesNotContain("link", health.Problem, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(20, true)]
+    public void Follower_that_hears_the_leader_is_cut_off_only_after_a_long_silence(int seconds, bool isCut)
+    {
+        var slow = new FollowerStatus(Members[2].Id, ProgressState.Probe, 1, 2, TimeSpan.FromSeconds(seconds));
+        var leader = StatusOf(0, RaftRole.Leader) with
+        {
+            Followers = [new(Members[1].Id, ProgressState.Replicate, 5, 6, TimeSpan.Zero), slow with { Problem = "it lags" }],
+        };
+        var follower = StatusOf(2, RaftRole.Follower) with { LastLeaderContact = TimeSpan.Zero };
+
+        var health = GroupHealth.Of("test", [leader, StatusOf(1, RaftRole.Follower), follower]);
+
+        Assert.Equal(isCut, health.Problem!.Contains("Check the link", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Server_that_misses_a_later_round_does_not_take_another_cluster_for_its_own()
+    {
+        var stranger = Statuses.Of("n2", RaftRole.Leader, 2, Members[1]) with { Identity = new(2), LastLogIndex = 5 };
+        var own = new Queue<RaftStatus>([StatusOf(0, RaftRole.PreCandidate)]);
+
+        var health = await new GroupSurvey("test", Members[0].Address, AskAsync, static _ => Task.CompletedTask)
+            .RunAsync([Members[0].Address]);
+
+        Assert.Equal(-1, health.Tolerance);
+
+        Task<RaftStatus?> AskAsync(string address, GetStatus request) => Task.FromResult(
+            address == Members[1].Address ? stranger
+            : address == Members[0].Address && own.TryDequeue(out var status) ? status
+            : null);
+    }
+
     private static Task<GroupHealth> SurveyAsync(bool isLeaderAlive)
     {
         var leader = StatusOf(0, RaftRole.Leader) with

@@ -63,7 +63,9 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
 
     /// <summary>Queries the state machine.</summary>
     public Task<GatewayResponse> ReadAsync(Read read, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
-        HoldAsync(read with { MayBeForwarded = FollowsRedirects }, deadline, RaftOutcome.NotDone, aborted, client);
+        HoldAsync(
+            read with { MayBeForwarded = settings.WritesOnFollower == WritesOnFollower.Forward }, deadline, RaftOutcome.NotDone,
+            aborted, client);
 
     /// <summary>Sends a request that changes the group. A timeout has an unknown outcome.</summary>
     public Task<GatewayResponse> AdministerAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>

@@ -64,6 +64,9 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     // Shorter than the survey's wait for a silent server, so that one which was down all along does not count as heard.
     private static readonly TimeSpan RecentContact = TimeSpan.FromSeconds(1);
 
+    // On a thin link, a response may wait this long behind the data.
+    private static readonly TimeSpan SlowContact = TimeSpan.FromSeconds(5);
+
     public int Voters => Members.Count(static member => member.Server.Suffrage == Suffrage.Voter);
 
     /// <summary>The server that asked; null if it has not responded itself.</summary>
@@ -369,6 +372,13 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     /// <summary>Names the cut link that explains a member's state; null if there is none.</summary>
     private string? DescribeCutLink(MemberHealth member)
     {
+        var isOnlySlow = ViewOfLeader(member.Server.Id) is { LastContact: { } last } slow && last < SlowContact
+            && (slow.Transfer is not null || member.Status?.LastLeaderContact < RecentContact);
+        if (isOnlySlow)
+        {
+            return null;
+        }
+
         if (member is { State: MemberState.Unreachable, HeardBy: { } witness })
         {
             var observer = Observer is { } id ? Label(id) : "This server";

@@ -14,6 +14,7 @@ internal sealed class GroupSurvey(
     private static readonly TimeSpan LinkRoundInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Dictionary<string, RaftStatus?> _statuses = [];
+    private GroupIdentity _ownIdentity;
 
     /// <summary>Runs the survey, once.</summary>
     /// <param name="contacts">Addresses for a server that has no configuration. They may list servers that are long gone.</param>
@@ -77,20 +78,21 @@ internal sealed class GroupSurvey(
 
     private GroupHealth Judge()
     {
-        var identity = ChooseIdentity(_statuses.GetValueOrDefault(self));
+        // The asking server may miss a later round, and another cluster at a member's address must not take its place.
+        _ownIdentity = _statuses.GetValueOrDefault(self) is { Identity.IsNone: false } own ? own.Identity : _ownIdentity;
+        var identity = _ownIdentity.IsNone ? FindIdentity() : _ownIdentity;
         var foreign = _statuses.Where(pair => pair.Value is { Identity.IsNone: false } status && status.Identity != identity)
             .Select(static pair => pair.Key).ToList();
         var ofOwnGroup = _statuses.Keys.Except(foreign).Select(address => _statuses[address]).OfType<RaftStatus>();
         return GroupHealth.Of(name, [.. ofOwnGroup]) with { ForeignAddress = foreign.FirstOrDefault() };
     }
 
-    /// <summary>Returns the asking server's group. If that server is silent or empty, it is the one that lists it.</summary>
-    private GroupIdentity ChooseIdentity(RaftStatus? own) => _statuses.Values
+    /// <summary>Returns the group of an asking server that is silent or empty: the one that lists it.</summary>
+    private GroupIdentity FindIdentity() => _statuses.Values
         .OfType<RaftStatus>()
         .Where(static status => !status.Identity.IsNone)
         .GroupBy(static status => status.Identity)
-        .OrderByDescending(group => group.Key == own?.Identity)
-        .ThenByDescending(group => group.Any(status => status.Configuration.Servers.Any(server => server.Address == self)))
+        .OrderByDescending(group => group.Any(status => status.Configuration.Servers.Any(server => server.Address == self)))
         .ThenByDescending(static group => group.Count())
         .Select(static group => group.Key)
         .FirstOrDefault();

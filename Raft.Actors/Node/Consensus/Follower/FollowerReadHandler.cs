@@ -81,7 +81,8 @@ internal sealed class FollowerReadHandler(
     /// </summary>
     public bool TryServeDefault(Read read)
     {
-        if (read.Consistency != ReadConsistency.Linearizable || !forwarder.MayForward(read) || !HasLeader || !state.IsVoter
+        // A client that has not asked for this would find the leader, send the read there too, and have it run twice.
+        if (read.Consistency != ReadConsistency.Linearizable || !read.MayBeForwarded || !HasLeader || !state.IsVoter
             || !health.MayStandInForLeader)
         {
             return false;

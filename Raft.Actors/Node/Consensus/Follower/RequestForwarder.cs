@@ -39,7 +39,7 @@ internal sealed class RequestForwarder(NodeState state, NodeOutput output)
     public int Count => _pending.Count;
 
     /// <summary>Returns whether <c>raft.apply-on-follower</c> or the request itself allows forwarding.</summary>
-    public bool MayForward(IRaftRequest request) =>
+    private bool MayForward(IRaftRequest request) =>
         state.Settings.ApplyOnFollower == ApplyOnFollower.Forward || request is GroupBoundRequest { MayBeForwarded: true };
 
     /// <summary>Forwards the current request to the leader if that is allowed. Returns whether it was handled.</summary>
