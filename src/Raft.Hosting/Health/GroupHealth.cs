@@ -373,7 +373,7 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
     private string? DescribeCutLink(MemberHealth member)
     {
         var isOnlySlow = ViewOfLeader(member.Server.Id) is { LastContact: { } last } slow && last < SlowContact
-            && (slow.Transfer is not null || member.Status?.LastLeaderContact < RecentContact);
+            && (member.Status is { } status ? status.LastLeaderContact < RecentContact : slow.Transfer is not null);
         if (isOnlySlow)
         {
             return null;
