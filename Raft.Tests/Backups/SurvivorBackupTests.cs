@@ -37,8 +37,13 @@ public sealed class SurvivorBackupTests
         {
             var survivor = service.Group.Voters.First(voter => voter != service.Group.Leader);
             await AwaitUncommittedWriteAsync(survivor);
+
+            // The commit index may already be on its way.
+            var leader = service.Group.Leader!.Id;
+            service.Hosts.Network.Cut(leader, survivor.Id);
             cluster.Members.FindAll(member => member != survivor.Id).ForEach(cluster.Kill);
             await cluster.DelayAsync(TimeSpan.FromSeconds(1));
+            service.Hosts.Network.Heal(leader, survivor.Id);
             Assert.True(HasWriteAfter(survivor, survivor.Node!.Value.CommitIndex, isDurable: true), $"{survivor}");
 
             await AssertRefusedAsync(cluster, service);
