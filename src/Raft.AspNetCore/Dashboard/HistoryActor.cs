@@ -17,7 +17,7 @@ internal sealed record GetHistory
 internal sealed class HistoryActor : ReceiveActor, IWithTimers
 {
     private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan PulseInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PauseCheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(2);
 
     // After a pause, the node needs a moment to hear from the others again.
@@ -48,7 +48,7 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         _raft = raft;
         _time = time;
         _ranAt = time.GetTimestamp();
-        Receive<Pulse>(_ => ConfirmDoubted());
+        Receive<PauseCheck>(_ => ConfirmDoubted());
         Receive<Tick>(_ =>
         {
             RefreshStatus(time.GetUtcNow());
@@ -86,9 +86,9 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         // Any message may be the first after a pause.
         var idle = _time.GetElapsedTime(_ranAt);
         _ranAt = _time.GetTimestamp();
-        if (idle >= PulseInterval + MinPause)
+        if (idle >= PauseCheckInterval + MinPause)
         {
-            _history = _history.RecordPause(_self, idle - (PulseInterval / 2), _time.GetUtcNow());
+            _history = _history.RecordPause(_self, idle - (PauseCheckInterval / 2), _time.GetUtcNow());
             _resumedAt = _ranAt;
         }
 
@@ -100,7 +100,7 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
     {
         _raft.Tell(new Observe(Self));
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, GroupHistory.Interval);
-        Timers.StartPeriodicTimer(Pulse.Instance, Pulse.Instance, PulseInterval);
+        Timers.StartPeriodicTimer(PauseCheck.Instance, PauseCheck.Instance, PauseCheckInterval);
     }
 
     private void OnObserved(RaftObservation observed)
@@ -168,9 +168,9 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         _waiting.Clear();
     }
 
-    private sealed record Pulse
+    private sealed record PauseCheck
     {
-        public static Pulse Instance { get; } = new();
+        public static PauseCheck Instance { get; } = new();
     }
 
     private sealed record RefreshTimedOut
