@@ -58,6 +58,7 @@ internal sealed partial class RaftNode
             AbandonObsoleteSnapshots();
             _services.CheckStorage();
             CompactAndSnapshot();
+            _appendHandler.RedeliverIfLogHasRoom();
             _services.Leader?.AppendWaiting();
             _leader?.AppendWaiting();
             ServeReads();

@@ -13,6 +13,7 @@ namespace Raft.Actors.Node.Consensus.Follower;
 internal sealed class AppendEntriesHandler(NodeState state, NodeOutput output, SnapshotCoordinator snapshots)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
+    private (AppendEntries Request, IActorRef Sender, TimeSpan At)? _dropped;
 
     /// <summary>Handles an AppendEntries request from the current leader.</summary>
     /// <exception cref="SafetyBrokenException">The request contradicts a committed entry. The state is unchanged.</exception>
@@ -60,6 +61,25 @@ internal sealed class AppendEntriesHandler(NodeState state, NodeOutput output, S
         AcknowledgeAndCommit(append, match);
     }
 
+    /// <summary>
+    /// Receives the request that a full log has dropped again once the log has room, as if the network had delayed it. Otherwise
+    /// each snapshot would cost a response timeout, and a busy leader would leave this server behind.
+    /// </summary>
+    public void RedeliverIfLogHasRoom()
+    {
+        if (_dropped is not var (request, sender, droppedAt) || state.IsLogFull)
+        {
+            return;
+        }
+
+        // The leader no longer waits for an older request, which would only pretend that it is alive.
+        _dropped = null;
+        if (state.Now - droppedAt < state.Settings.Replication.ResponseTimeout)
+        {
+            output.Self.Tell(request, sender);
+        }
+    }
+
     private void Append(AppendEntries append, int knownEntries)
     {
         if (knownEntries == append.Entries.Length)
@@ -83,9 +103,9 @@ internal sealed class AppendEntriesHandler(NodeState state, NodeOutput output, S
     }
 
     /// <summary>
-    /// Drops new entries because the log is full. The leader treats them as lost and retries with backoff, while this server
-    /// commits the entries that it already has. If this server needs the leader's snapshot, it still responds, in order to
-    /// request it.
+    /// Drops new entries because the log is full. Unless there is room soon, the leader treats them as lost and retries with
+    /// backoff, while this server commits the entries that it already has. If this server needs the leader's snapshot, it still
+    /// responds, in order to request it.
     /// </summary>
     private void DropEntries(AppendEntries append, int knownEntries)
     {
@@ -104,6 +124,7 @@ internal sealed class AppendEntriesHandler(NodeState state, NodeOutput output, S
         }
         else
         {
+            _dropped = (append, output.Sender, state.Now);
             state.CommitUpTo(Math.Min(Math.Min(append.LeaderCommit, last), state.Journal.DurableIndex));
         }
     }

@@ -54,6 +54,28 @@ public sealed class FollowerComponentTests
         Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
     }
 
+    [Theory]
+    [InlineData(0.5, 1)]
+    [InlineData(5, 0)]
+    public void Entries_that_a_full_log_dropped_arrive_again_if_it_has_room_while_the_leader_waits(double seconds, int expected)
+    {
+        var fixture = new NodeComponentFixture("snapshots { max-log-bytes = 1MiB, threshold-bytes = 1KiB, trailing-bytes = 0 }");
+        var handler = new AppendEntriesHandler(fixture.State, fixture.Output, fixture.Snapshots);
+        fixture.State.Append(Entry(2, 2, bytes: 1 << 20));
+        fixture.ApplyUpTo(2);
+        var request = new AppendEntries(Leader, 1, 2, 2, Entries(3, 2), 2);
+
+        handler.OnAppendEntries(request);
+        handler.RedeliverIfLogHasRoom();
+        Assert.Empty(fixture.Output.Take<IPeerMessage>());
+
+        fixture.Now += TimeSpan.FromSeconds(seconds);
+        fixture.State.Log.CompactTo(2);
+        handler.RedeliverIfLogHasRoom();
+        handler.RedeliverIfLogHasRoom();
+        Assert.Equal(Enumerable.Repeat(request, expected), fixture.Output.Take<AppendEntries>(to: "node"));
+    }
+
     /// <summary>The group was recovered by force from a server that lagged behind this one.</summary>
     [Fact]
     public void Leader_of_another_history_is_detected_before_the_start_of_the_log()
