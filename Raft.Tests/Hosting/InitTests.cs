@@ -415,7 +415,17 @@ public sealed class InitTests : IDisposable
             "903 901 8:16 / /data/claimed rw - ext4 /dev/sdb rw",
         ];
 
-        Assert.Equal(expected, Disks.IsEmptyDir(directory, mounts));
+        Assert.Equal(expected, Disks.FindEphemeralKind(directory, "ext4", mounts) == "an emptyDir, which ends with its pod");
+    }
+
+    [LinuxTheory("It has the paths of Linux")]
+    [InlineData("ext4", null)]
+    [InlineData("tmpfs", "memory")]
+    public void Volume_at_a_path_with_a_space_is_not_taken_for_the_containers_layer(string type, string? expected)
+    {
+        string[] mounts = ["900 800 0:60 / / rw - overlay overlay rw", $@"901 900 8:1 / /my\040data rw shared:1 - {type} x rw"];
+
+        Assert.Equal(expected, Disks.FindEphemeralKind("/my data/kv", "overlay", mounts));
     }
 
     [RootFact]

@@ -17,25 +17,32 @@ internal static class Disks
         Read<(long, long)?>(directory, static disk => (disk.AvailableFreeSpace, disk.TotalSize));
 
     /// <summary>Describes a file system that ends with its container or machine; otherwise null.</summary>
-    public static string? FindEphemeralKind(string directory) => Read(directory, disk => disk.DriveFormat switch
-    {
-        "overlay" or "overlayfs" or "fuse.fuse-overlayfs" => "a container's own layer",
-        "tmpfs" or "ramfs" or "udev" => "memory",
-        _ when OperatingSystem.IsLinux() && IsEmptyDir(directory, File.ReadLines("/proc/self/mountinfo")) =>
-            "an emptyDir, which ends with its pod",
-        _ => null,
-    });
+    public static string? FindEphemeralKind(string directory) => Read(directory, disk =>
+        FindEphemeralKind(directory, disk.DriveFormat, OperatingSystem.IsLinux() ? File.ReadLines("/proc/self/mountinfo") : []));
 
-    /// <summary>Returns whether a directory is in Kubernetes' emptyDir, which only the source of its mount reveals.</summary>
+    /// <inheritdoc cref="FindEphemeralKind(string)"/>
     /// <param name="directory">The directory.</param>
+    /// <param name="format">The type of its file system, according to .NET.</param>
     /// <param name="mounts">The lines of <c>/proc/self/mountinfo</c>. A later mount hides an earlier one.</param>
-    internal static bool IsEmptyDir(string directory, IEnumerable<string> mounts)
+    internal static string? FindEphemeralKind(string directory, string format, IEnumerable<string> mounts)
     {
         var path = $"{Path.GetFullPath(directory).Replace(" ", @"\040", StringComparison.Ordinal)}/";
         var mount = mounts.Select(static line => line.Split(' '))
             .LastOrDefault(fields => fields.Length > 4
                 && path.StartsWith($"{fields[4].TrimEnd('/')}/", StringComparison.Ordinal));
-        return mount?[3].Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal) == true;
+
+        // .NET follows symbolic links, but overlooks a mount whose path has a space.
+        var type = mount is not null && mount[4].Contains('\\', StringComparison.Ordinal)
+            ? mount[Array.IndexOf(mount, "-") + 1]
+            : format;
+        return type switch
+        {
+            "overlay" or "overlayfs" or "fuse.fuse-overlayfs" => "a container's own layer",
+            "tmpfs" or "ramfs" or "udev" => "memory",
+            _ when mount is not null && mount[3].Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal) =>
+                "an emptyDir, which ends with its pod",
+            _ => null,
+        };
     }
 
     private static T? Read<T>(string directory, Func<DriveInfo, T> read)

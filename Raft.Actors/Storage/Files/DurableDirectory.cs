@@ -1,12 +1,17 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>Creates and syncs directories so that they survive a power failure.</summary>
 internal static class DurableDirectory
 {
+    // A flush needs some right to write. Every user has this one even for the root of a drive.
+    private const uint AddSubdirectory = 0x4; // FILE_ADD_SUBDIRECTORY
+    private const uint BackupSemantics = 0x2000000; // FILE_FLAG_BACKUP_SEMANTICS, without which no directory opens.
+
     /// <summary>
     /// Creates <c>{root}/{group}/{server}</c> and any missing ancestors, and fsyncs the parent of each: a file is durable
     /// only if every directory entry on its path is. SQLite syncs the directory that contains its files, but not the
@@ -34,12 +39,12 @@ internal static class DurableDirectory
         return path;
     }
 
-    // Uses libc because .NET cannot open a directory, and its Flush(true) ignores fsync errors. Windows cannot fsync a
-    // directory; NTFS journals directory changes itself.
+    // Uses system calls because .NET cannot open a directory, and its Flush(true) ignores fsync errors.
     public static void Sync(string directory)
     {
         if (OperatingSystem.IsWindows())
         {
+            SyncOnWindows(directory);
             return;
         }
 
@@ -79,6 +84,28 @@ internal static class DurableDirectory
         }
     }
 
+    // NTFS logs a rename, but writes that log lazily. A flush of the directory persists its structure (MS-FSA, "Server Requests
+    // Flushing Cached Data").
+    private static void SyncOnWindows(string directory)
+    {
+        // The prefix lifts the limit of 260 characters.
+        var path = Path.GetFullPath(directory);
+        var longPath = path switch
+        {
+            ['\\', '\\', '?' or '.', '\\', ..] => path,
+            ['\\', '\\', .. var share] => $@"\\?\UNC\{share}",
+            _ => $@"\\?\{path}",
+        };
+        using var handle = CreateFileW(
+            longPath, AddSubdirectory, FileShare.ReadWrite | FileShare.Delete, security: 0, FileMode.Open, BackupSemantics, 0);
+        if (handle.IsInvalid)
+        {
+            throw Failure("opened", directory);
+        }
+
+        DurableFile.Sync(handle, directory);
+    }
+
     private static IOException Failure(string verb, string directory)
     {
         var error = new Win32Exception(Marshal.GetLastPInvokeError());
@@ -96,4 +123,9 @@ internal static class DurableDirectory
     [DllImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int close(int handle);
+
+    [DllImport("kernel32", SetLastError = true, CharSet = CharSet.Unicode)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static extern SafeFileHandle CreateFileW(
+        string path, uint access, FileShare share, nint security, FileMode mode, uint flags, nint template);
 }

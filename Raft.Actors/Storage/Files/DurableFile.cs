@@ -16,8 +16,13 @@ internal static class DurableFile
 
     private static readonly int NotSupported = OperatingSystem.IsLinux() ? 95 : 45; // ENOTSUP
 
-    /// <summary>Returns whether an errno says that the file system lacks an operation, rather than that it failed.</summary>
-    public static bool IsUnsupported(int error) => error is NotValid or NoSuchControl || error == NotSupported;
+    // ERROR_INVALID_FUNCTION, ERROR_ACCESS_DENIED and ERROR_NOT_SUPPORTED, with which shares refuse to flush a directory.
+    private static readonly int[] UnsupportedOnWindows = [1, 5, 50];
+
+    /// <summary>Returns whether an error code says that the file system lacks an operation, rather than that it failed.</summary>
+    public static bool IsUnsupported(int error) => OperatingSystem.IsWindows()
+        ? UnsupportedOnWindows.Contains(error)
+        : error is NotValid or NoSuchControl || error == NotSupported;
 
     /// <summary>Flushes the file's data to disk.</summary>
     /// <exception cref="IOException">
