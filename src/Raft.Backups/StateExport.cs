@@ -58,7 +58,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         ActorSystem system, RaftClient client, bool includesSessions, int attempt, BackupRun run)
     {
         var cancellationToken = run.CancellationToken;
-        var verified = await run.VerifyLeaderAsync(client).ConfigureAwait(false);
+        var verified = await VerifyLeaderAsync(system, client, run).ConfigureAwait(false);
         var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), null, cancellationToken).ConfigureAwait(false);
         var members = await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
             .ConfigureAwait(false);
@@ -97,9 +97,12 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
             }
 
             var witness = new WitnessState(includesSessions) { Exporter = replica.Id, Export = client.Environment.NewId() };
+
+            // A group whose log is full cannot append the entry, and needs its backup all the more.
             var witnessed = verified is null
                 ? new SnapshotNotFound("the group had no leader")
-                : await WitnessAsync(client, witness, cancellationToken).ConfigureAwait(false);
+                : await TryRequestAsync<StateWitnessed>(client, witness, ResponseTimeout, cancellationToken)
+                    .ConfigureAwait(false);
             var required = witnessed is StateWitnessed entry ? new LeaderVerified(entry.Term, entry.Index) : verified;
             var open = new OpenExport(
                 witness.Export, members.Configuration.Identity, required ?? survivors!.Required, includesSessions);
@@ -197,6 +200,33 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         }
     }
 
+    /// <summary>Names a cut link as the cause of a failure. A detour would not help, because a majority must confirm.</summary>
+    private static async Task<LeaderVerified?> VerifyLeaderAsync(ActorSystem system, RaftClient client, BackupRun run)
+    {
+        try
+        {
+            return await run.VerifyLeaderAsync(client).ConfigureAwait(false);
+        }
+        catch (RaftRequestException failure) when (!failure.IsPermanent)
+        {
+            var request = new GetLeader { MayBeForwarded = true };
+            if (await TryRequestAsync<LeaderInfo>(client, request, ProbeTimeout, run.CancellationToken).ConfigureAwait(false)
+                is not LeaderInfo { LeaderId: var id, LeaderAddress: { } address })
+            {
+                throw;
+            }
+
+            var leader = RaftClient.ResolveServer(system, address, client.Settings.Group);
+            if (await ProbeAsync(leader, isLocal: false, run.CancellationToken).ConfigureAwait(false) is null)
+            {
+                throw;
+            }
+
+            throw new RaftRequestException(new Unavailable(
+                $"the leader {id} responds only through another member. Check the link to {id}, or back up from another site"));
+        }
+    }
+
     private static async Task<string?> ProbeAsync(IActorRef actor, bool isLocal, CancellationToken cancellationToken) =>
         isLocal || await AskAsync(actor, new GetLeader(), ProbeTimeout, cancellationToken).ConfigureAwait(false) is LeaderInfo
             ? null
@@ -212,12 +242,13 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first, 
         return new Survivors(members, [.. responses.OfType<RaftStatus>().Where(status => status.Identity == members.Identity)]);
     }
 
-    // A group whose log is full cannot append the entry, and needs its backup all the more.
-    private static async Task<IRaftReply> WitnessAsync(RaftClient client, WitnessState request, CancellationToken cancellation)
+    private static async Task<IRaftReply> TryRequestAsync<T>(
+        RaftClient client, IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+        where T : class, IRaftReply
     {
         try
         {
-            return await client.RequestAsync<StateWitnessed>(request, ResponseTimeout, cancellation).ConfigureAwait(false);
+            return await client.RequestAsync<T>(request, timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftRequestException failed)
         {

@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Dispatch;
+using Raft.Backups;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Product;
@@ -69,6 +70,13 @@ internal sealed class AvailabilityRules(Service service)
         if (Group.Leader?.Node?.Term == term && (!isServed || !verdict.HasQuorum || namesLink != true))
         {
             Cluster.Report($"one cut link stops a site; served: {isServed}; {remote.Id} says: {verdict.Problem}; {Group}");
+        }
+
+        var backup = new BackupClient([service.Backup]).WriteAsync(Stream.Null, new() { RetryTimeout = TimeSpan.Zero });
+        var failure = await Cluster.TryAsync(backup) ? "none" : backup.Exception!.InnerException!.Message;
+        if (Group.Leader?.Node?.Term == term && !failure.Contains($"Check the link to {leader.Id}", StringComparison.Ordinal))
+        {
+            Cluster.Report($"a backup does not name the cut link; its failure: {failure}");
         }
 
         Cluster.World.System.Stop(client.Actor);
