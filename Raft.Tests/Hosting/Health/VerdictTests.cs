@@ -192,12 +192,10 @@ public sealed class VerdictTests
     {
         object[] responses = [new MalformedMessage(), new InvalidRequest("format 7")];
 
-        Assert.Null(ClusterHealth.FindIncompatibility(new Unavailable("it is recovering from its journal")));
         Assert.All(responses, static response =>
         {
-            var reason = ClusterHealth.FindIncompatibility(response)!;
-            var reasons = new Dictionary<string, string> { ["akka.tcp://raft@n3:1"] = reason };
-            var problem = Survivors("a", 5, 5).WithIncompatible(reasons).Problem;
+            var byAddress = new Dictionary<string, object> { ["akka.tcp://raft@n3:1"] = response };
+            var problem = Survivors("a", 5, 5).WithResponses(byAddress).Problem;
 
             Assert.Contains("n3 is incompatible, n4 is unreachable", problem, StringComparison.Ordinal);
             Assert.Contains("n3 runs a release of RaftAkka", problem, StringComparison.Ordinal);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Raft.Actors.Common.Dispatch;
-using Raft.Actors.Protocol.Wire;
 using Raft.Actors.Transport.Peers;
 
 namespace Raft.Hosting.Health;
@@ -102,13 +101,11 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
         var self = provider.DefaultAddress.ToString();
         var process = system.HasExtension<RaftExtension>() ? RaftExtension.Get(system).Process : null;
         ImmutableArray<string> contacts = [self, .. process?.ContactsOf(group) ?? []];
-        var incompatible = new ConcurrentDictionary<string, string>();
-        var outages = new ConcurrentDictionary<string, string>();
-        var statuses = new ConcurrentDictionary<string, RaftStatus>();
+        var responses = new ConcurrentDictionary<string, object>();
         var health = await new GroupSurvey(group, self, AskAsync, delay => Task.Delay(delay, cancellationToken))
             .RunAsync(contacts);
         var report = process?.ReportOf(group);
-        health = health.WithIncompatible(incompatible).WithOutages(outages) with
+        health = health.WithResponses(responses) with
         {
             Unformed = health.Members.IsEmpty ? ExplainUnformed() : null,
             RemoteQuarantine = RemoteQuarantines.Of(system).FindProblem(),
@@ -119,13 +116,15 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
 
         string ExplainUnformed()
         {
-            if (outages.TryGetValue(self, out var outage))
+            var own = responses.GetValueOrDefault(self);
+            if (own is Messages.Unavailable down)
             {
-                return $"this server's node does not run: {outage.TrimEnd('.')}";
+                return $"this server's node does not run: {down.Reason.TrimEnd('.')}";
             }
 
-            var silent = contacts.Except(statuses.Keys).Select(static address => address.Split('@')[^1]).ToList();
-            var reason = statuses.GetValueOrDefault(self)?.NotServing ?? report?.AwaitedForBootstrap;
+            var silent = contacts.Distinct().Where(address => responses.GetValueOrDefault(address) is not RaftStatus)
+                .Select(static address => address.Split('@')[^1]).ToList();
+            var reason = (own as RaftStatus)?.NotServing ?? report?.AwaitedForBootstrap;
             return "no server that responds is a member yet. "
                 + (silent is []
                     ? "Wait until the group has formed, or add this server on a member"
@@ -139,18 +138,13 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             {
                 var server = RaftClient.ResolveServer(system, address, group);
                 var response = await server.AskRemoteAsync(request, timeout, cancellationToken);
-                if (FindIncompatibility(response) is { } reason)
-                {
-                    incompatible[address] = reason;
-                }
 
                 // The response to a forwarded request is about another server.
-                _ = (response, request.MayBeForwarded) switch
+                if (!request.MayBeForwarded)
                 {
-                    (Messages.Unavailable down, false) => outages.TryAdd(address, down.Reason),
-                    (RaftStatus status, false) => statuses.TryAdd(address, status),
-                    _ => false,
-                };
+                    responses[address] = response;
+                }
+
                 return response as RaftStatus;
             }
             catch (AskTimeoutException)
@@ -159,10 +153,6 @@ internal sealed record ClusterHealth(ImmutableArray<GroupHealth> Groups)
             }
         }
     }
-
-    /// <summary>Describes a response to a status request that only an incompatible release gives, or returns null.</summary>
-    internal static string? FindIncompatibility(object response) =>
-        response is MalformedMessage or InvalidRequest ? "runs a release of RaftAkka with another protocol" : null;
 
     private string DescribeTolerance()
     {

@@ -1,5 +1,6 @@
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Node.Services.Restore;
+using Raft.Actors.Protocol.Wire;
 
 namespace Raft.Hosting.Health;
 
@@ -53,6 +54,15 @@ internal sealed record MemberHealth(Server Server, MemberState State, RaftStatus
     public ServerId? HeardBy { get; init; }
 
     public bool CountsTowardQuorum => Server.Suffrage == Suffrage.Voter && State is MemberState.Leader or MemberState.Follower;
+
+    /// <summary>Names the cause if the member has sent something else than its status.</summary>
+    public MemberHealth Explain(object? response) => (Status, response) switch
+    {
+        (null, Messages.Unavailable down) => new(Server, MemberState.Unavailable, Status: null) { Outage = down.Reason },
+        (null, MalformedMessage or InvalidRequest) =>
+            this with { State = MemberState.Incompatible, Incompatibility = "runs a release of RaftAkka with another protocol" },
+        _ => this,
+    };
 }
 
 /// <summary>Judges a group from the statuses of its servers. Whatever is unknown counts as a failure.</summary>
@@ -270,28 +280,11 @@ internal sealed record GroupHealth(string Name, RaftStatus? Leader, ImmutableArr
         return new GroupHealth(name, leader, [.. members]) { IsSilent = statuses.Count == 0 };
     }
 
-    /// <summary>Names the members whose processes have responded that their nodes do not run.</summary>
-    /// <param name="reasons">The <see cref="MemberHealth.Outage"/> by address.</param>
-    public GroupHealth WithOutages(IReadOnlyDictionary<string, string> reasons) => this with
+    /// <summary>Explains the members that have responded without a status.</summary>
+    /// <param name="responses">The last response from each address.</param>
+    public GroupHealth WithResponses(IReadOnlyDictionary<string, object> responses) => this with
     {
-        Members =
-        [
-            .. Members.Select(member => member.Status is null && reasons.TryGetValue(member.Server.Address, out var reason)
-                ? new MemberHealth(member.Server, MemberState.Unavailable, Status: null) { Outage = reason }
-                : member),
-        ],
-    };
-
-    /// <summary>Names the members that responded without a status, because they run an incompatible release.</summary>
-    /// <param name="reasons">The <see cref="MemberHealth.Incompatibility"/> by address.</param>
-    public GroupHealth WithIncompatible(IReadOnlyDictionary<string, string> reasons) => this with
-    {
-        Members =
-        [
-            .. Members.Select(member => member.Status is null && reasons.TryGetValue(member.Server.Address, out var reason)
-                ? member with { State = MemberState.Incompatible, Incompatibility = reason }
-                : member),
-        ],
+        Members = [.. Members.Select(member => member.Explain(responses.GetValueOrDefault(member.Server.Address)))],
     };
 
     /// <summary>Notes which of the silent members the others still hear from. The statuses must be newer than the wait.</summary>

@@ -30,6 +30,8 @@ internal sealed partial record Mutation
         ForVerdict("that no server responds", "return IsSilent;", "return false;"),
         ForProduct("verdict input: a follower does not report its links", "Node/Services/NodeStatusReporter.cs",
             "UnreachablePeers = unreachable", "UnreachablePeers = []"),
+        ForPackage("verdict: never clears a follower's lag", "Hosting/Health/GroupHealth.cs",
+            "!keepsUp || !follows", "!keepsUp || !follows || own.Term > 3"),
     ];
 
     private static IEnumerable<Mutation> JournalReads =>

@@ -82,6 +82,9 @@ internal abstract class Service(SimulatedCluster cluster, string name)
 
     public int PendingCalls { get; private set; }
 
+    /// <summary>When the newest write began that has succeeded.</summary>
+    public TimeSpan LastWriteStart => _succeededAt.Max();
+
     protected ActorSystem System => cluster.World.System;
 
     protected SeededRandom Random { get; } = SeededRandom.Stream(cluster.World.Seed, name);

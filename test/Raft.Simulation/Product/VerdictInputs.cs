@@ -126,8 +126,8 @@ internal static class VerdictInputs
         yield return ("that the others may serve unseen", Shows(isolated, "can see") && Shows(isolated, "may still serve"));
 
         var failed = leader.Configuration.Servers.First(server => server.Id != leader.ServerId);
-        var outages = new Dictionary<string, string> { [failed.Address] = Reason };
-        yield return ("a node's failure", Shows(Change(health, [failed.Id], static _ => null).WithOutages(outages), Reason));
+        var outages = new Dictionary<string, object> { [failed.Address] = new Unavailable(Reason) };
+        yield return ("a node's failure", Shows(Change(health, [failed.Id], static _ => null).WithResponses(outages), Reason));
 
         var single = health with { Members = health.Members.RemoveAll(member => member.Server.Id != leader.ServerId) };
         var mixed = new ClusterHealth([single, health with { Nonmembers = Reason }]);

@@ -6,6 +6,7 @@ namespace Raft.Simulation.Product;
 /// <summary>Keeps asking random servers for their verdict, and compares what it claims and advises with the truth.</summary>
 /// <remarks>
 /// A verdict must not claim that more servers may fail than really may, and must report replicas that differ without a majority.
+/// It must not stay healthy while entries wait, or sure of an outage while clients write, and must clear once all is well.
 /// It may advise a recovery only after a loss, and only from the newest log. It must not release a server that a quorum needs.
 /// </remarks>
 internal sealed class VerdictRules(Service service)
@@ -13,7 +14,11 @@ internal sealed class VerdictRules(Service service)
     // The longest time for which a leader's view of a follower may be outdated, plus that of a survey.
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(6);
 
+    private static readonly TimeSpan MaxClearingTime = TimeSpan.FromSeconds(40);
+
     private readonly SeededRandom _random = SeededRandom.Stream(service.Cluster.World.Seed, $"verdict of {service.Name}");
+
+    private (string Claim, TimeSpan Since, long LastIndex, ReplicaGroup Group)? _streak;
 
     private SimulatedCluster Cluster => service.Cluster;
 
@@ -59,7 +64,24 @@ internal sealed class VerdictRules(Service service)
     public async Task CheckInputsAsync()
     {
         var group = service.Group;
-        if (group.Leader is not { } leader || await SurveyAsync() is not { Problem: null } healthy)
+        if (group.Leader is not { } leader)
+        {
+            return;
+        }
+
+        var healthy = await SurveyAsync();
+        for (var deadline = Cluster.Now + MaxClearingTime; healthy.Problem is not null; healthy = await SurveyAsync())
+        {
+            if (Cluster.Now > deadline)
+            {
+                Cluster.Report($"the verdict keeps a problem that has ended; {healthy.Problem}; {group}");
+                return;
+            }
+
+            await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+        }
+
+        if (group.Leader != leader)
         {
             return;
         }
@@ -138,12 +160,13 @@ internal sealed class VerdictRules(Service service)
     {
         var stopped = group.Replicas.Where(static one => !one.Server.IsUp)
             .Select(static one => (one.Server, one.Server.IncarnationCount)).ToList();
-        var demoted = service.Demoted;
+        var (demoted, lastWriteStart) = (service.Demoted, service.LastWriteStart);
         var health = await service.Deployment.SurveyAsync(observer);
         var down = stopped.FindAll(static one => one.Server.IncarnationCount == one.IncarnationCount)
             .ConvertAll(static one => one.Server.Id);
         var violation = FindWrongAdvice(health) ?? FindWrongRelease(health, observer, down)
-            ?? FindWrongTolerance(group, health, down) ?? FindWrongMembers(group, health, demoted);
+            ?? FindWrongTolerance(group, health, down) ?? FindWrongMembers(group, health, demoted)
+            ?? FindWrongAvailability(group, health, lastWriteStart);
         if (violation is not null)
         {
             Cluster.Report($"{violation}; {observer} says of {group.Name}: tolerance {health.Tolerance}, {health.Problem}");
@@ -161,6 +184,34 @@ internal sealed class VerdictRules(Service service)
         // A new cluster may have replaced the group during the survey.
         bool IsCutOff(ServerId server) => group == service.Group && health.Leader?.ServerId is { } leader
             && service.Hosts.Network.CutFor(leader, server) > MaxDelay;
+    }
+
+    /// <summary>Compares a claim that every verdict has made for a while with what the group has done meanwhile.</summary>
+    private string? FindWrongAvailability(ReplicaGroup group, GroupHealth health, TimeSpan lastWriteStart)
+    {
+        var isSure = health.Problem is null || health is { Tolerance: < 0, IsOutageUnconfirmed: false };
+        if (!isSure || health.Leader is not { } leader || group != service.Group)
+        {
+            _streak = null;
+            return null;
+        }
+
+        var claim = $"{leader.ServerId} {leader.Term} {health.Problem}";
+        if (_streak is not { } streak || streak.Claim != claim || streak.Group != group)
+        {
+            _streak = (claim, Cluster.Now, leader.LastLogIndex, group);
+            return null;
+        }
+
+        if (health.Problem is not null)
+        {
+            return lastWriteStart > streak.Since ? "the verdict is sure of an outage while clients write" : null;
+        }
+
+        return Cluster.Now - streak.Since > MaxDelay && group[leader.ServerId].Node?.LastApplied < streak.LastIndex
+            && group[leader.ServerId].Node?.Term == leader.Term
+                ? "the verdict stays healthy while the leader's entries wait"
+                : null;
     }
 
     private string? FindWrongMembers(ReplicaGroup group, GroupHealth health, ServerId demotedBefore)
