@@ -68,7 +68,8 @@ services:
       - |
         trap 'exit 0' TERM INT
         if [ ! -e /data/done ]; then
-          dotnet Raft.Host.dll init --wait 300
+          # A trap does not run while a command is in the foreground.
+          dotnet Raft.Host.dll init --wait 300 & wait $$!
           touch /data/done
         fi
         sleep infinity & wait
