@@ -72,6 +72,13 @@ internal sealed class VerdictRules(Service service)
         var healthy = await SurveyAsync();
         for (var deadline = Cluster.Now + MaxClearingTime; healthy.Problem is not null; healthy = await SurveyAsync())
         {
+            // Healing does not set the clocks right.
+            if (healthy.Problem == healthy.Leader?.ClockProblem
+                && group.Replicas.DistinctBy(one => Cluster.Clocks.OffsetOf(one.Id)).Count() > 1)
+            {
+                return;
+            }
+
             if (Cluster.Now > deadline)
             {
                 Cluster.Report($"the verdict keeps a problem that has ended; {healthy.Problem}; {group}");
