@@ -31,21 +31,12 @@ internal sealed class ClusterMembers
     }
 
     /// <summary>Returns the current members, for <c>/status</c>.</summary>
-    public object View()
+    public AkkaClusterView View()
     {
         var state = _cluster.State;
-        return new
-        {
-            Self = _cluster.SelfAddress.ToString(),
-            Leader = state.Leader?.ToString(),
-            Members = state.Members.Select(member => new
-            {
-                Address = member.Address.ToString(),
-                Status = member.Status.ToString(),
-                Roles = member.Roles.Order(StringComparer.Ordinal),
-                Reachable = !state.Unreachable.Contains(member),
-            }),
-        };
+        return new(_cluster.SelfAddress.ToString(), state.Leader?.ToString(), state.Members.Select(member => new AkkaMemberView(
+            member.Address.ToString(), member.Status.ToString(), member.Roles.Order(StringComparer.Ordinal),
+            Reachable: !state.Unreachable.Contains(member))));
     }
 
     /// <summary>Logs every change of a member's status or reachability.</summary>
@@ -73,3 +64,7 @@ internal sealed class ClusterMembers
         protected override void PostStop() => Cluster.Get(Context.System).Unsubscribe(Self);
     }
 }
+
+internal sealed record AkkaClusterView(string Self, string? Leader, IEnumerable<AkkaMemberView> Members);
+
+internal sealed record AkkaMemberView(string Address, string Status, IEnumerable<string> Roles, bool Reachable);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -106,24 +107,17 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
         await RespondAsync(context, response);
     }
 
-    private async Task RespondAsync(HttpContext context, GatewayResponse response)
+    private Task RespondAsync(HttpContext context, GatewayResponse response) => response switch
     {
-        var done = JsonResponse.Text(RaftOutcome.Done);
-        await (response switch
-        {
-            GatewayResponse.Replied { Reply: SessionRegistered registered } => JsonResponse.WriteAsync(
-                context,
-                StatusCodes.Status201Created,
-                new
-                {
-                    Outcome = done,
-                    Session = registered.SessionId,
-                    TimeoutMs = (long)registered.Timeout.TotalMilliseconds,
-                    registered.MaxResults,
-                }),
-            GatewayResponse.Replied { Reply: SessionKeptAlive or SessionClosed } =>
-                JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = done }),
-            _ => FailureResponse.WriteAsync(context, response, settings),
-        });
-    }
+        GatewayResponse.Replied { Reply: SessionRegistered registered } => JsonResponse.WriteAsync(
+            context,
+            StatusCodes.Status201Created,
+            new SessionResult(registered.SessionId, (long)registered.Timeout.TotalMilliseconds, registered.MaxResults)),
+        GatewayResponse.Replied { Reply: SessionKeptAlive or SessionClosed } =>
+            JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new DoneResult()),
+        _ => FailureResponse.WriteAsync(context, response, settings),
+    };
 }
+
+/// <summary>The response of <c>POST /sessions</c>.</summary>
+internal sealed record SessionResult(long Session, long TimeoutMs, int MaxResults) : DoneResult;

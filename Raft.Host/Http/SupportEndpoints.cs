@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Requests;
 using Raft.Host.Telemetry;
@@ -37,6 +38,6 @@ internal sealed class SupportEndpoints(ActorSystem system)
                 $"level '{RequestTarget.Truncate(other ?? string.Empty)}' is unknown; use debug, info, warning or error"),
         };
         system.EventStream.SetLogLevel(level);
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = JsonResponse.Text(RaftOutcome.Done) });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new DoneResult());
     }
 }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Net;
 using System.Text;
-using System.Text.Json;
 using Raft.Actors.Storage.Snapshots;
 using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Endpoints;
@@ -447,12 +446,7 @@ internal static class BackupCommands
         if (!response.IsSuccessStatusCode)
         {
             var body = await response.Content.ReadAsStringAsync(cancellationToken);
-            using var json =
-                response.Content.Headers.ContentType?.MediaType == "application/json" ? JsonDocument.Parse(body) : null;
-            var reason = json?.RootElement is { ValueKind: JsonValueKind.Object } root
-                && root.TryGetProperty("error", out var error)
-                ? error.ToString()
-                : body;
+            var reason = ResponseReader.ParseError(body)?.Error ?? body;
             throw new HttpRequestException(
                 $"{response.RequestMessage!.RequestUri} returned {(int)response.StatusCode}: {reason}",
                     null, response.StatusCode);

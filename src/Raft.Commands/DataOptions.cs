@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 using Raft.Tables.Formats;
 
 namespace Raft.Commands;
@@ -44,8 +45,8 @@ internal sealed class DataOptions(ServerOptions servers)
             var isLong = cursor?.Length > MaxCursorInUrl;
             client.SetHeader(DataQuery.CursorHeader, isLong ? cursor : null);
             var page = await client.SendJsonAsync(method, isLong ? path : path + Parameter("cursor", cursor), cancellationToken);
-            yield return page.FindError() is { } failure ? throw new HttpRequestException(failure.Error) : page;
-            cursor = (string?)page["cursor"];
+            cursor = page.Read<PageEnd>().Cursor;
+            yield return page;
         }
         while (cursor is not null);
     }

@@ -2,7 +2,9 @@ using System.CommandLine;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Raft.Actors.Protocol.Primitives;
+using Raft.AspNetCore.Contracts;
 using Raft.Backups;
 using Raft.Hosting.Entities;
 using Raft.Persistence.Inspection;
@@ -28,11 +30,14 @@ internal sealed class EntityCommands(ServerOptions options)
         var list = options.Backups.AddTo(new("list", "List the entities") { _match, _backup });
         var events = options.Backups.AddTo(new("events", "Show events, the oldest first") { _optionalEntity, _match, _backup });
         var snapshots = options.Backups.AddTo(new("snapshots", "Show an entity's snapshots") { _entity, _backup });
-        list.SetAction((parsed, token) => ShowAsync<EntityInfo>(parsed, "entities", new(null, parsed.GetValue(_match)), token));
-        events.SetAction((parsed, token) =>
-            ShowAsync<EventInfo>(parsed, "events", new(parsed.GetValue(_optionalEntity), parsed.GetValue(_match)), token));
-        snapshots.SetAction((parsed, token) =>
-            ShowAsync<EntitySnapshotInfo>(parsed, "snapshots", new(parsed.GetValue(_entity), null), token));
+        list.SetAction((parsed, token) => ShowAsync(
+            parsed, "entities", new(null, parsed.GetValue(_match)), static page => page.Read<EntityList>().Entities, token));
+        events.SetAction((parsed, token) => ShowAsync(
+            parsed, "events", new(parsed.GetValue(_optionalEntity), parsed.GetValue(_match)),
+            static page => page.Read<EventList>().Events, token));
+        snapshots.SetAction((parsed, token) => ShowAsync(
+            parsed, "snapshots", new(parsed.GetValue(_entity), null), static page => page.Read<EntitySnapshotList>().Snapshots,
+            token));
         return new CliCommand("entity", "Show the events and snapshots of persistent actors") { list, events, snapshots };
     }
 
@@ -67,12 +72,13 @@ internal sealed class EntityCommands(ServerOptions options)
     // IDs and payloads are whatever the application's users have typed, and must not steer the operator's terminal.
     private static string WithoutControls(string line) => string.Concat(line.Select(static c => char.IsControl(c) ? ' ' : c));
 
-    private async Task<int> ShowAsync<T>(ParseResult parsed, string name, EntityFilter filter, CancellationToken token)
+    private async Task<int> ShowAsync<T>(
+        ParseResult parsed, string name, EntityFilter filter, Func<JsonObject, IEnumerable<T>> itemsOf, CancellationToken token)
         where T : class
     {
         var items = parsed.GetValue(_backup) is { } file
             ? ReadBackupAsync(parsed, file, filter, token).OfType<T>()
-            : ReadServerAsync<T>(parsed, name, filter, token);
+            : _data.RequestPagesAsync(parsed, HttpMethod.Get, PathOf(name, filter), token).SelectMany(itemsOf);
         var isEmpty = true;
         try
         {
@@ -97,13 +103,9 @@ internal sealed class EntityCommands(ServerOptions options)
         return ExitCode.Success;
     }
 
-    private IAsyncEnumerable<T> ReadServerAsync<T>(ParseResult parsed, string name, EntityFilter filter, CancellationToken token)
-    {
-        var path = $"{(name == "entities" ? name : $"entities/{name}")}?{DataOptions.LargestPage}"
-            + DataOptions.Parameter("id", filter.Entity) + DataOptions.Parameter("match", filter.Match);
-        return _data.RequestPagesAsync(parsed, HttpMethod.Get, path, token)
-            .SelectMany(page => page[name].Deserialize<T[]>(JsonSerializerOptions.Web)!);
-    }
+    private static string PathOf(string name, EntityFilter filter) =>
+        $"{(name == "entities" ? name : $"entities/{name}")}?{DataOptions.LargestPage}"
+        + DataOptions.Parameter("id", filter.Entity) + DataOptions.Parameter("match", filter.Match);
 
     private async IAsyncEnumerable<object> ReadBackupAsync(
         ParseResult parsed, string file, EntityFilter filter, [EnumeratorCancellation] CancellationToken token)

@@ -90,37 +90,22 @@ internal sealed class FailoverHttpClient(
     /// <param name="parsed">The parsed command line, which provides the output writers.</param>
     /// <param name="method">The HTTP method.</param>
     /// <param name="path">The path and query string.</param>
-    /// <param name="print">Prints a successful response; null to print it verbatim.</param>
     /// <param name="body">The request body.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     public async Task<int> SendAndPrintAsync(
-        ParseResult parsed,
-        HttpMethod method,
-        string path,
-        Action<JsonElement>? print = null,
-        byte[]? body = null,
-        CancellationToken cancellationToken = default)
+        ParseResult parsed, HttpMethod method, string path, byte[]? body = null, CancellationToken cancellationToken = default)
     {
         using var response = await SendAsync(method, path, body, cancellationToken);
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
-        var output = parsed.Output();
-        var error = parsed.Error();
         if (!response.IsSuccessStatusCode)
         {
-            await error.WriteAsync(text);
-            return response.StatusCode == HttpStatusCode.Conflict && IsRedundant(text) ? ExitCode.Success : ExitCode.Failure;
+            await parsed.Error().WriteAsync(text);
+            return response.StatusCode == HttpStatusCode.Conflict && ResponseReader.ParseError(text) is { Redundant: true }
+                ? ExitCode.Success
+                : ExitCode.Failure;
         }
 
-        if (print is null)
-        {
-            await output.WriteAsync(text);
-        }
-        else
-        {
-            using var json = JsonDocument.Parse(text);
-            print(json.RootElement);
-        }
-
+        await parsed.Output().WriteAsync(text);
         return ExitCode.Success;
     }
 
@@ -199,19 +184,6 @@ internal sealed class FailoverHttpClient(
         }
         catch (Exception failure) when (failure is HttpRequestException or JsonException)
         {
-            return false;
-        }
-    }
-
-    private static bool IsRedundant(string error)
-    {
-        try
-        {
-            return JsonNode.Parse(error) is JsonObject body && (bool?)body["redundant"] == true;
-        }
-        catch (JsonException)
-        {
-            // The error is a proxy's.
             return false;
         }
     }

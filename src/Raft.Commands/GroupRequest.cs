@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 
 namespace Raft.Commands;
 
@@ -37,8 +38,7 @@ internal sealed record GroupRequest(HttpMethod Method, string Path)
                 results[group] = response;
                 if (!asJson)
                 {
-                    var error = response["error"] is { } text ? $": {text}" : null;
-                    await parsed.Output().WriteLineAsync($"{group}: {response["outcome"] ?? "done"}{error}");
+                    await parsed.Output().WriteLineAsync($"{group}: {Describe(response)}");
                 }
             }
         }
@@ -48,12 +48,12 @@ internal sealed record GroupRequest(HttpMethod Method, string Path)
             await parsed.Output().WriteLineAsync(results.ToString());
         }
 
-        if (Method == HttpMethod.Delete && results.All(static group => (string?)group.Value!["outcome"] == Unchanged))
+        if (Method == HttpMethod.Delete && results.All(static group => Describe(group.Value!.AsObject()) == Unchanged))
         {
             await parsed.Error().WriteLineAsync("the server is in no group; unless it was removed earlier, check its id");
         }
 
-        var failures = results.Count(static group => group.Value!["error"] is not null);
+        var failures = results.Count(static group => group.Value!.AsObject().FindError() is not null);
         if (failures > 0)
         {
             await parsed.Error().WriteLineAsync(
@@ -69,11 +69,14 @@ internal sealed record GroupRequest(HttpMethod Method, string Path)
         try
         {
             var body = await servers.SendJsonAsync(Method, $"/groups/{group}/{Path}", cancellationToken);
-            return (bool?)body["redundant"] == true ? new JsonObject { ["outcome"] = Unchanged } : body;
+            return body.FindError() is { Redundant: true } ? new JsonObject { ["outcome"] = Unchanged } : body;
         }
         catch (HttpRequestException failure)
         {
             return new JsonObject { ["outcome"] = "unknown", ["error"] = failure.Message };
         }
     }
+
+    private static string Describe(JsonObject response) =>
+        response.FindError() is { } failure ? $"{failure.Outcome}: {failure.Error}" : response.Read<DoneResult>().Outcome;
 }

@@ -3,7 +3,9 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using Raft.AspNetCore.Contracts;
 using Raft.Locks;
+using Raft.Tables.Formats;
 
 namespace Raft.Commands;
 
@@ -167,11 +169,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         }
     }
 
-    private static long ParseToken(string response)
-    {
-        using var json = JsonDocument.Parse(response);
-        return json.RootElement.GetProperty("token").GetInt64();
-    }
+    private static long ParseToken(string response) => JsonSerializer.Deserialize<LockGrant>(response, DataFormat.Options)!.Token;
 
     private string PathOf(string query) => $"locks/{Uri.EscapeDataString(name)}?owner={Uri.EscapeDataString(_owner)}{query}";
 
@@ -222,26 +220,13 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
             using var request = new HttpRequestMessage(method, new Uri(server, path));
             using var response = await client.SendAsync(request, cancellationToken);
             var body = await response.Content.ReadAsStringAsync(cancellationToken);
-            return new(server, sentAt, response.StatusCode, response.IsSuccessStatusCode ? body : ParseError(body));
+            var error = response.IsSuccessStatusCode ? null : ResponseReader.ParseError(body)?.Error;
+            return new(server, sentAt, response.StatusCode, error ?? body);
         }
         catch (Exception failure) when (failure is HttpRequestException { StatusCode: null }
             || (failure is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             throw new HttpRequestException($"{server} did not respond: {failure.GetBaseException().Message}", failure);
-        }
-    }
-
-    private static string ParseError(string body)
-    {
-        try
-        {
-            using var response = JsonDocument.Parse(body);
-            return response.RootElement.GetProperty("error").GetString() ?? body;
-        }
-        catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
-        {
-            // The response did not come from a Raft server.
-            return body;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Keys;
 using Raft.Collections.StateMachine;
 using Raft.Tables.Formats;
@@ -71,15 +72,15 @@ internal static class KeyWatchCommand
                 }
                 else if (line.StartsWith(Data, StringComparison.Ordinal))
                 {
-                    var change = JsonNode.Parse(line[Data.Length..])!;
+                    var data = JsonNode.Parse(line[Data.Length..])!.AsObject();
                     if (kind is "put" or "delete")
                     {
-                        await PrintAsync(parsed.Output(), change, parsed.GetValue(options.Servers.AsJson));
+                        await PrintAsync(parsed.Output(), data, parsed.GetValue(options.Servers.AsJson));
                         await parsed.Output().FlushAsync(cancellationToken);
                     }
                     else if (kind != "progress")
                     {
-                        return $"{change["reason"]}";
+                        return data.Read<WatchEvent>().Reason ?? kind;
                     }
 
                     servers.SetHeader("Last-Event-ID", id);
@@ -97,18 +98,17 @@ internal static class KeyWatchCommand
         return await events.ReadLineAsync(silence.Token);
     }
 
-    private static Task PrintAsync(TextWriter output, JsonNode change, bool asJson)
+    private static Task PrintAsync(TextWriter output, JsonObject data, bool asJson)
     {
-        var key = KeyOptions.Decode((string)change["key"]!);
+        var change = data.Read<WatchEvent>();
+        var key = KeyOptions.Decode(change.Key!);
         if (asJson)
         {
-            change["key"] = KeySpelling.Format(key);
-            return output.WriteJsonLineAsync(change.ToJsonString(DataFormat.Options));
+            data["key"] = KeySpelling.Format(key);
+            return output.WriteJsonLineAsync(data.ToJsonString(DataFormat.Options));
         }
 
-        var effect = change["value"] is { } value ? $"= {KeyOptions.FormatValue(Convert.FromBase64String((string)value!))}"
-            : change["expired"] is null ? "deleted"
-            : "expired";
+        var effect = change.Value is { } value ? $"= {KeyOptions.FormatValue(value)}" : change.Expired ? "expired" : "deleted";
         return output.WriteLineAsync($"{KeyOptions.Format(key, output)} {effect}");
     }
 }

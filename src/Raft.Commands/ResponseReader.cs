@@ -12,6 +12,19 @@ internal static class ResponseReader
     public static ErrorBody? FindError(this JsonObject response) =>
         response.ContainsKey("error") ? Parse<ErrorBody>(response) : null;
 
+    /// <summary>Parses the body of a failed request. Returns null, or null fields, for a proxy's response.</summary>
+    public static ErrorBody? ParseError(string body)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<ErrorBody>(body, DataFormat.Options);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
     /// <exception cref="HttpRequestException">The request has failed, or the response has another form.</exception>
     public static T Read<T>(this JsonObject response) =>
         response.FindError() is { } failure ? throw new HttpRequestException(failure.Error) : Parse<T>(response);

@@ -3,7 +3,6 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json;
 using Raft.Actors.Transport.Identity;
 using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
@@ -153,9 +152,7 @@ internal static class ServerClient
         private static async Task<bool> NamesLeaderAsync(HttpResponseMessage response, CancellationToken cancellationToken) =>
             response.StatusCode == HttpStatusCode.TemporaryRedirect
             && response.Content.Headers.ContentType is { MediaType: "application/json" }
-            && JsonElement.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken))
-                is { ValueKind: JsonValueKind.Object } body
-            && body.TryGetProperty("leader", out _);
+            && ResponseReader.ParseError(await response.Content.ReadAsStringAsync(cancellationToken)) is { Leader: not null };
 
         private string? FindExposure(Uri source, Uri target) => target.Scheme switch
         {

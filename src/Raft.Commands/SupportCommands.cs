@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.IO.Compression;
-using System.Text.Json.Nodes;
 using Raft.Actors.Storage.Files;
+using Raft.AspNetCore.Contracts;
 
 namespace Raft.Commands;
 
@@ -121,10 +121,7 @@ internal static class SupportCommands
     {
         try
         {
-            using var response = await server.SendAsync(HttpMethod.Get, "status", cancellationToken: cancellationToken);
-            return response is { IsSuccessStatusCode: true, Content.Headers.ContentType.MediaType: "application/json" }
-                ? (string?)JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellationToken))?["serverId"]
-                : null;
+            return (await server.GetAsync<StatusView>("status", cancellationToken)).ServerId;
         }
         catch (HttpRequestException)
         {

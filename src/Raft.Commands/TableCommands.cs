@@ -98,7 +98,8 @@ internal sealed class TableCommands(ServerOptions options)
                 await parsed.Output().WriteJsonLineAsync(item.ToJsonString(DataFormat.Options));
             }
 
-            if (page["reach"].Deserialize<LogReach>(DataFormat.Options) is { } reach)
+            var end = page.Read<PageEnd>();
+            if (end.Reach is { } reach)
             {
                 var since = reach.Since is { } time ? $" of {time:u}" : null;
                 await parsed.Error().WriteLineAsync(
@@ -107,7 +108,7 @@ internal sealed class TableCommands(ServerOptions options)
 
             if (ItemsOf(page, items).Any())
             {
-                if (page["cursor"] is { } cursor)
+                if (end.Cursor is { } cursor)
                 {
                     await parsed.Error().WriteLineAsync($"there may be more; continue with --cursor {cursor}");
                 }

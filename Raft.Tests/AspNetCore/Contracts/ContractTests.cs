@@ -1,9 +1,11 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Keys;
 using Raft.AspNetCore.Requests;
 using Raft.Commands;
+using Raft.Tables.Formats;
 using Raft.Tests.Documentation;
 
 namespace Raft.Tests.AspNetCore.Contracts;
@@ -32,5 +34,20 @@ public sealed class ContractTests
         }
 
         T Read<T>() => recorded[typeof(T).Name]!.AsObject().Read<T>();
+    }
+
+    /// <summary>The status of 0.4.0 has the same fields.</summary>
+    [Fact]
+    public void Recorded_status_is_read_without_loss()
+    {
+        const string Success = "  200 ";
+        var statuses = RepositoryFiles.Lines("Raft.Tests/AspNetCore/Contracts/Responses/status.txt")
+            .Where(static line => line.StartsWith(Success + "{\"group\"", StringComparison.Ordinal))
+            .Select(static line => line[Success.Length..])
+            .ToList();
+
+        Assert.Equal(2, statuses.Count);
+        Assert.All(statuses, static json => Assert.Equal(
+            json, Encoding.UTF8.GetString(DataFormat.Write(JsonNode.Parse(json)!.AsObject().Read<StatusView>()))));
     }
 }

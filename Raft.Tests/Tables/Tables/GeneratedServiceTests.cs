@@ -124,7 +124,7 @@ public sealed class GeneratedServiceTests
     [InlineData("""{"Weight":"heavy"}""", "Weight")]
     [InlineData("""{"weight":5}""", "--keep-unknown")]
     [InlineData("""{"Label":"taken"}""", "unique index")]
-    [InlineData("[1]", "does not fit")]
+    [InlineData("[1]", "does not fit 'Parcel'")]
     public void Import_refuses_a_value_that_the_leader_would_misread(string json, string reason)
     {
         var group = new ScriptedGroup(1, static () => new Depot());

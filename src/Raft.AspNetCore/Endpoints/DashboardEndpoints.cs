@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Raft.Actors.Common.Logging;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Requests;
 using Raft.Hosting.Health;
@@ -19,28 +20,22 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DashboardEndpoints> resolve) =>
         routes.MapGet("/dashboard", context => resolve(context).ShowAsync(context));
 
-    private static object Show(Server server, RaftStatus? leader, Uri? page)
+    private static DashboardMember Show(Server server, RaftStatus? leader, Uri? page)
     {
         var isLeader = leader?.ServerId == server.Id;
         var follower = leader?.Followers.FirstOrDefault(item => item.ServerId == server.Id);
-        return new
-        {
-            Id = server.Id.Value,
-            server.Address,
-            Page = page,
-            Votes = server.Suffrage == Suffrage.Voter,
-            Role = isLeader ? "leader"
+        return new(
+            server.Id.Value, server.Address, page,
+            Votes: server.Suffrage == Suffrage.Voter,
+            Role: isLeader ? "leader"
                 : leader is null ? "unknown"
                 : follower?.LastContact < UnresponsiveAfter ? "follower"
                 : "unreachable",
-            MatchIndex = isLeader ? leader!.DurableIndex : follower?.MatchIndex,
-            LastContactMs = (long?)follower?.LastContact?.TotalMilliseconds,
-            Software = isLeader ? leader!.Software : follower?.Software,
-            Build = isLeader ? leader!.Build : follower?.Build,
-            Snapshot = follower?.Transfer is { } transfer
-                ? new { transfer.Percent, Summary = ProgressText.Describe(transfer) }
-                : null,
-        };
+            MatchIndex: isLeader ? leader!.DurableIndex : follower?.MatchIndex,
+            LastContactMs: (long?)follower?.LastContact?.TotalMilliseconds,
+            Software: isLeader ? leader!.Software : follower?.Software,
+            Build: isLeader ? leader!.Build : follower?.Build,
+            Snapshot: follower?.Transfer is { } transfer ? new(transfer.Percent, ProgressText.Describe(transfer)) : null);
     }
 
     /// <summary>
@@ -74,44 +69,26 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
         var latest = leader ?? own;
         var disk = health.GetDiskSpace();
         context.Response.Headers.CacheControl = "no-store";
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
-        {
-            Now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
-            latest?.Group,
-            Groups = process.GroupsIfSeveral,
-            Server = own?.ServerId.Value,
-            own?.NotServing,
-            own?.ReleaseConflict,
-            Archive = ArchiveEndpoints.Show(own?.Archive),
-            DataProgress = own?.DataProgress.Select(static progress => progress.ToString()),
-            Integrity = IntegrityOf(own, leader) is { } integrity ? VerifyEndpoints.Show(integrity) : null,
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new DashboardView(
+            DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), latest?.Group, process.GroupsIfSeveral, own?.ServerId.Value,
+            own?.NotServing, own?.ReleaseConflict, ArchiveEndpoints.Show(own?.Archive),
+            DataProgress: own?.DataProgress.Select(static progress => progress.ToString()),
+            Integrity: IntegrityOf(own, leader) is { } integrity ? VerifyEndpoints.Show(integrity) : null,
 
             // An empty log means that the server is waiting to be added, not that it was removed.
-            WasRemoved = own is { LastLogIndex: > 0 } && !health.IsMember(own),
-            Leader = leader?.ServerId.Value,
-            latest?.Term,
-            latest?.CommitIndex,
-            own?.LastApplied,
-            own?.FirstLogIndex,
-            own?.LastLogIndex,
-            Snapshot = own?.Snapshot is { Index: > 0 } snapshot ? new { snapshot.Index, snapshot.Size } : null,
-            Restore = own?.Restore is { } restore ? new { restore.BytesReceived, restore.Bytes } : null,
-            Disk = disk is { } room ? new { room.Free, room.Total } : null,
-            MayOperate = await process.MayOperate(context),
-            Members = latest?.Configuration.Servers.Select(server =>
+            WasRemoved: own is { LastLogIndex: > 0 } && !health.IsMember(own),
+            leader?.ServerId.Value, latest?.Term, latest?.CommitIndex, own?.LastApplied, own?.FirstLogIndex, own?.LastLogIndex,
+            Snapshot: own?.Snapshot is { Index: > 0 } snapshot ? new(snapshot.Index, snapshot.Size) : null,
+            Restore: own?.Restore is { } restore ? new(restore.BytesReceived, restore.Bytes) : null,
+            Disk: disk is { } room ? new(room.Free, room.Total) : null,
+            MayOperate: await process.MayOperate(context),
+            Members: latest?.Configuration.Servers.Select(server =>
                 Show(server, leader, process.DashboardUrlOf(server, latest.Configuration))),
-            Samples = groupHistory.Samples.Select(static sample => new
-            {
-                Time = sample.Time.ToUnixTimeMilliseconds(),
-                sample.CommitIndex,
-                sample.Leader,
-                sample.EntriesPerSecond,
-                PausedMs = (long?)sample.Pause?.TotalMilliseconds,
-                MedianMs = sample.Times?.Median.TotalMilliseconds,
-                SlowestMs = sample.Times?.Slowest.TotalMilliseconds,
-            }),
-            Events = groupHistory.Events.Select(
-                static item => new { Time = item.Time.ToUnixTimeMilliseconds(), item.Text, item.IsWarning }),
-        });
+            Samples: groupHistory.Samples.Select(static sample => new DashboardSample(
+                sample.Time.ToUnixTimeMilliseconds(), sample.CommitIndex, sample.Leader, sample.EntriesPerSecond,
+                (long?)sample.Pause?.TotalMilliseconds, sample.Times?.Median.TotalMilliseconds,
+                sample.Times?.Slowest.TotalMilliseconds)),
+            Events: groupHistory.Events.Select(
+                static item => new DashboardEvent(item.Time.ToUnixTimeMilliseconds(), item.Text, item.IsWarning))));
     }
 }

@@ -15,8 +15,6 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
 {
     private const int MaxLookupsInFlight = 32;
 
-    private static readonly string Done = JsonResponse.Text(RaftOutcome.Done);
-
     private bool IsOutbox => subject == DataSubject.Outbox;
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DataRequest> resolve)
@@ -89,26 +87,18 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
     private async Task<object> ListAsync(DataRequest request)
     {
         var query = request.ToQuery(subject);
-        var listed = new List<object>();
+        var listed = new List<EffectGroup>();
         foreach (var group in request.Groups)
         {
             var summary = await SummarizeAsync(group, request);
             var page = await group.ReadAsync<EffectView>(query, request.Aborted);
-            listed.Add(new
-            {
-                group.Name,
-                Undelivered = IsOutbox ? summary.Count : default(int?),
-                Pending = IsOutbox ? default(int?) : summary.Count,
-                summary.Parked,
-                summary.IsPaused,
-                summary.IsCopy,
-                summary.IsPausedBySetting,
-                Next = page.Items,
-                Cursor = DataRequest.Format(page.Next),
-            });
+            listed.Add(new(
+                group.Name, Undelivered: IsOutbox ? summary.Count : null, Pending: IsOutbox ? null : summary.Count,
+                summary.Parked, summary.IsPaused, summary.IsCopy, summary.IsPausedBySetting, page.Items,
+                DataRequest.Format(page.Next)));
         }
 
-        return new { Groups = listed };
+        return new EffectList(listed);
     }
 
     private async Task<EffectSummary> SummarizeAsync(DataGroup group, DataRequest request)
@@ -131,13 +121,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         LogPause(logger, isPaused ? "pause" : "resume", subject, group.Name);
         await group.SetPausedAsync(IsOutbox ? EffectKinds.Outbox : EffectKinds.Timers, isPaused, request.Aborted);
         var warning = $"raft.{(IsOutbox ? "outbox" : "timers")}.paused is on, and applies until the servers restart without it";
-        return new
-        {
-            Outcome = Done,
-            Group = group.Name,
-            IsPaused = isPaused,
-            Warning = before is { IsPausedBySetting: true } ? warning : null,
-        };
+        return new PauseResult(group.Name, isPaused, before is { IsPausedBySetting: true } ? warning : null);
     }
 
     private Task<object> RetryAsync(DataRequest request) => ChangeAsync(request, EffectAction.Retry);
@@ -175,7 +159,7 @@ internal sealed partial class EffectEndpoints(DataSubject subject)
         var changed = await group.ChangeAsync(targets, action, query, request.Aborted);
         var matched = page.Items.ConvertAll(static effect => effect.Id);
         return new EffectChangeResult(
-            Done, group.Name, matched.Count, changed, Ids: isDryRun ? matched : null, Missing: listed?.Except(matched),
+            group.Name, matched.Count, changed, Ids: isDryRun ? matched : null, Missing: listed?.Except(matched),
             DataRequest.Format(page.Next));
     }
 

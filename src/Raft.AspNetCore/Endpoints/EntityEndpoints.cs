@@ -1,4 +1,5 @@
 using System.Globalization;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 using Raft.Hosting.Entities;
 using Raft.Messages;
@@ -23,21 +24,21 @@ internal static class EntityEndpoints
     {
         var filter = new EntityFilter(null, request.GetText("match"));
         var page = await InspectorOf(request).ListAsync(filter, CursorOf(request), request.Limit, request.Aborted);
-        return new { Entities = page.Items, Cursor = Format(page.Cursor) };
+        return new EntityList(page.Items, Format(page.Cursor));
     }
 
     private static async Task<object> ReadEventsAsync(DataRequest request)
     {
         var filter = new EntityFilter(await FindEntityAsync(request), request.GetText("match"));
         var page = await InspectorOf(request).ReadEventsAsync(filter, CursorOf(request), request.Limit, request.Aborted);
-        return new { Events = page.Items, Cursor = Format(page.Cursor) };
+        return new EventList(page.Items, Format(page.Cursor));
     }
 
     private static async Task<object> ReadSnapshotsAsync(DataRequest request)
     {
         var entity = await FindEntityAsync(request) ?? throw DataRequest.Invalid("the parameter 'id' must name an entity");
         var page = await InspectorOf(request).ReadSnapshotsAsync(entity, CursorOf(request), request.Limit, request.Aborted);
-        return new { Snapshots = page.Items, Cursor = Format(page.Cursor) };
+        return new EntitySnapshotList(page.Items, Format(page.Cursor));
     }
 
     /// <summary>Returns the ID that the request names, if any. A mistyped one must not look like an empty history.</summary>

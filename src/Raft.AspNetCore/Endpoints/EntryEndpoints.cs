@@ -1,4 +1,5 @@
 using System.Globalization;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -30,7 +31,7 @@ internal sealed class EntryEndpoints(RaftGateway gateway, EndpointSettings setti
         {
             GatewayResponse.Replied { Reply: EntrySkipped skipped } =>
                 JsonResponse.WriteAsync(
-                    context, StatusCodes.Status200OK, new { Skipped = skipped.Index, skipped.Term, skipped.At }),
+                    context, StatusCodes.Status200OK, new SkipResult(skipped.Index, skipped.Term, skipped.At)),
             var other => FailureResponse.WriteAsync(context, other, settings),
         });
     }

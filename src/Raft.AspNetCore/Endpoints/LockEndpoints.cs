@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Locks;
@@ -33,6 +34,11 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         routes.MapDelete("/locks/{**resource}", context => resolve(context).HandleAsync(context, resolve(context).ReleaseAsync));
         routes.MapPost("/counters/{**resource}", context => resolve(context).HandleAsync(context, resolve(context).CountAsync));
     }
+
+    public static LockView Show(ResourceInfo resource, string name) => new(
+        resource.Holders.Select(holder =>
+            new HolderView(LockRequest.OwnerNameOf(holder.Claim, name), holder.Token, holder.Value)),
+        resource.Waiting.Select(claim => LockRequest.OwnerNameOf(claim, name)));
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
 
@@ -87,12 +93,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     {
         var request = LockRequest.Read(Target(context), static () => string.Empty);
         var found = await group.InspectAsync(new Inspect(request.Name), context.RequestAborted);
-        await WriteOkAsync(context, new
-        {
-            Holders = found.Holders.Select(
-                holder => new { Owner = request.OwnerNameOf(holder.Claim), holder.Token, holder.Value }),
-            Waiting = found.Waiting.Select(request.OwnerNameOf),
-        });
+        await WriteOkAsync(context, Show(found, request.Name));
     }
 
     /// <summary>
@@ -163,7 +164,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
 
                 // A client that disconnects once the response has begun may have read it.
                 aborted.ThrowIfCancellationRequested();
-                await WriteOkAsync(context, new { request.Owner, granted.Token, TimeToLiveMs = request.TimeToLive });
+                await WriteOkAsync(context, new LockGrant(request.Owner, granted.Token, request.TimeToLive));
                 return true;
             case Held held:
                 await WriteConflictAsync(context, $"'{name}' is held by {request.OwnerNameOf(new LockClaim(held.Owner, 0))}");
@@ -231,7 +232,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         var keep = new KeepAlive(held.Claim.Owner, Token: held.Token > 0 ? held.Token : throw MissingToken());
         var response = await group.ApplyAsync(keep, settings.RequestTimeout, context.RequestAborted);
         await (response is KeptAlive alive
-            ? WriteOkAsync(context, new { held.Owner, held.Token, TimeToLiveMs = alive.TimeToLive })
+            ? WriteOkAsync(context, new LockGrant(held.Owner, held.Token, alive.TimeToLive))
             : WriteRefusalAsync(context, response));
     }
 
@@ -246,7 +247,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         var response = await group.ApplyAsync(release, settings.RequestTimeout, context.RequestAborted);
         await (response switch
         {
-            Done => WriteOkAsync(context, new { Outcome = JsonResponse.Text(RaftOutcome.Done) }),
+            Done => WriteOkAsync(context, new DoneResult()),
             Refused when held.Token == 0 => throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
                 $"owner '{held.Owner}' holds '{held.Name}', and without the parameter 'token' DELETE only leaves the queue; "
@@ -269,6 +270,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         var name = LockRequest.ParseName(target);
         var response = await CounterAddition.ApplyAsync(
             group, new Add(name, delta), settings.RequestTimeout, context.RequestAborted);
-        await (response is Counted counted ? WriteOkAsync(context, new { counted.Value }) : WriteRefusalAsync(context, response));
+        await (response is Counted counted
+            ? WriteOkAsync(context, new CounterView(counted.Value))
+            : WriteRefusalAsync(context, response));
     }
 }

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Raft.Locks;
 using Raft.Locks.Messages;
 using Raft.Messages;
 
@@ -15,19 +15,10 @@ internal sealed class LockListEndpoint(RaftGateway gateway, EndpointSettings set
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockListEndpoint> resolve) =>
         routes.WithRequiredRole(Role.Operate, Role.Operate).MapGet("/locks", context => resolve(context).ListAsync(context));
 
-    private static object Show(ListedResource resource)
+    private static ListedLock Show(ListedResource resource)
     {
-        return new
-        {
-            resource.Name,
-            resource.Permits,
-            resource.HolderCount,
-            resource.WaiterCount,
-            Holders = resource.First.Holders.Select(holder => new { Owner = OwnerOf(holder.Claim), holder.Token, holder.Value }),
-            Waiting = resource.First.Waiting.Select(OwnerOf),
-        };
-
-        string OwnerOf(LockClaim claim) => LockRequest.OwnerNameOf(claim, resource.Name);
+        var (holders, waiting) = LockEndpoints.Show(resource.First, resource.Name);
+        return new(resource.Name, resource.Permits, resource.HolderCount, resource.WaiterCount, holders, waiting);
     }
 
     private async Task ListAsync(HttpContext context)
@@ -46,10 +37,7 @@ internal sealed class LockListEndpoint(RaftGateway gateway, EndpointSettings set
         }
 
         var page = JsonSerializer.Deserialize(completed.Result.Span, CoordinationJson.Default.ResourcePage)!;
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
-        {
-            Locks = page.Resources.Select(Show),
-            Cursor = page.HasMore ? DataRequest.Format(Encoding.UTF8.GetBytes(page.Resources[^1].Name)) : null,
-        });
+        var next = page.HasMore ? DataRequest.Format(Encoding.UTF8.GetBytes(page.Resources[^1].Name)) : null;
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new LockList(page.Resources.Select(Show), next));
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -76,33 +77,20 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         return new DemoteVoter(Id(context)) { PreviousIndex = Previous(target), Force = Force(target) };
     }
 
-    private static object View(
+    private static MemberList View(
         long index, Configuration configuration, bool isCommitted, ImmutableArray<MemberStatus> members) =>
-        new
-        {
-            Index = index,
-            Committed = isCommitted,
-            configuration.StateMachineVersion,
-            Servers = configuration.Servers.Select(server => new
-            {
-                Id = server.Id.Value,
-                server.Address,
-                Suffrage = server.Suffrage == Suffrage.Voter ? "voter" : "nonvoter",
-                Metadata = server.Metadata.Count == 0 ? null : server.Metadata,
-                Announced = members.FirstOrDefault(member => member.ServerId == server.Id) is { } member ? View(member) : null,
-            }),
-        };
+        new(index, isCommitted, configuration.StateMachineVersion, configuration.Servers.Select(server => new ServerView(
+            server.Id.Value, server.Address, server.Suffrage == Suffrage.Voter ? "voter" : "nonvoter", Journal: null,
+            Metadata: server.Metadata.Count == 0 ? null : server.Metadata,
+            Announced: members.FirstOrDefault(member => member.ServerId == server.Id) is { } member ? View(member) : null)));
 
-    private static object View(MemberStatus member) => new
-    {
+    private static AnnouncementView View(MemberStatus member) => new(
         member.Software,
-        HighestEntryKind = member.Software is null ? (byte?)null : member.HighestEntryKind,
-        StateMachineVersion = member.Software is null ? (int?)null : member.StateMachineVersion,
-        UnsupportedTypeCount = member.Software is null ? (int?)null : member.UnsupportedTypeCount,
-        UnsupportedTypes = member.UnsupportedTypes.IsEmpty ? null : member.UnsupportedTypes.AsEnumerable(),
-        member.NotServing,
-        member.PendingPromotionReason,
-    };
+        HighestEntryKind: member.Software is null ? null : member.HighestEntryKind,
+        StateMachineVersion: member.Software is null ? null : member.StateMachineVersion,
+        UnsupportedTypeCount: member.Software is null ? null : member.UnsupportedTypeCount,
+        UnsupportedTypes: member.UnsupportedTypes.IsEmpty ? null : member.UnsupportedTypes.AsEnumerable(),
+        member.NotServing, member.PendingPromotionReason);
 
     private MembershipRequest Add(HttpContext context)
     {
@@ -192,7 +180,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         GatewayResponse.Replied { Reply: ConfigurationChanged changed } =>
             WriteOkAsync(context, View(changed.Index, changed.Configuration, isCommitted: true, [])),
         GatewayResponse.Replied { Reply: LeadershipTransferred transferred } =>
-            WriteOkAsync(context, new { Leader = transferred.LeaderId.Value, transferred.Term }),
+            WriteOkAsync(context, new TransferResult(transferred.LeaderId.Value, transferred.Term)),
         GatewayResponse.Failed { Failure: NotLeader { LeaderId.IsNone: true } failure } => ExplainAsync(context, failure),
         _ => FailureResponse.WriteAsync(context, response, settings),
     };

@@ -18,7 +18,7 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings se
         context.Features.GetRequired<RequestTargetFeature>().Target.AllowOnly();
         var response = await gateway.AskLocalAsync(new TakeSnapshot(), Deadline.After(SnapshotTimeout), context.RequestAborted);
         await (response is GatewayResponse.Replied { Reply: SnapshotTaken taken }
-            ? JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { taken.Index, taken.Term, taken.Size })
+            ? JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new SnapshotStatus(taken.Index, taken.Term, taken.Size))
             : FailureResponse.WriteAsync(context, response, settings));
     }
 }

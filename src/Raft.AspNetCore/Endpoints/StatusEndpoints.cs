@@ -1,5 +1,6 @@
 using Raft.Actors.Common.Logging;
 using Raft.Actors.Transport.Tls;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Hosting.Health;
@@ -39,6 +40,17 @@ internal sealed class StatusEndpoints(
         var name = value.ToString();
         return char.ToLowerInvariant(name[0]) + name[1..];
     }
+
+    private static ServerView Show(Server server) => new(
+        server.Id.Value, server.Address, Name(server.Suffrage), server.Journal.IsNone ? null : server.Journal.ToString(),
+        server.Metadata.Count == 0 ? null : server.Metadata);
+
+    private static FollowerView Show(FollowerStatus follower) => new(
+        follower.ServerId.Value, Name(follower.State), follower.Problem, follower.MatchIndex, follower.NextIndex,
+        Milliseconds(follower.LastContact), follower.Software, follower.Build, follower.UnsupportedTypeCount,
+        Snapshot: follower.Transfer is { } transfer
+            ? new(transfer.Index, transfer.BytesSent, transfer.Bytes, transfer.Percent, ProgressText.Describe(transfer))
+            : null);
 
     private Task<(RaftStatus? Status, string? Reason)> GetStatusAsync(HttpContext context) =>
         gateway.StatusAsync(Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout), context.RequestAborted);
@@ -97,7 +109,7 @@ internal sealed class StatusEndpoints(
         await JsonResponse.WriteAsync(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-            new { Live = reason is null, Reason = reason });
+            new LivenessView(reason is null, reason));
     }
 
     private async Task ReadyAsync(HttpContext context)
@@ -109,7 +121,7 @@ internal sealed class StatusEndpoints(
         await JsonResponse.WriteAsync(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-            new { Ready = reason is null, Reason = reason, Leader = status is null ? null : Id(status.LeaderId) });
+            new ReadinessView(reason is null, reason, status is null ? null : Id(status.LeaderId)));
     }
 
     private async Task StatusAsync(HttpContext context)
@@ -121,85 +133,25 @@ internal sealed class StatusEndpoints(
             return;
         }
 
-        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
-        {
-            status.Group,
-            Groups = process.GroupsIfSeveral,
-            Identity = status.Identity.IsNone ? null : status.Identity.ToString(),
-            Journal = status.Journal.IsNone ? null : status.Journal.ToString(),
-            ServerId = status.ServerId.Value,
-            Role = Name(status.Role),
-            IsMember = health.IsMember(status),
-            status.Term,
-            VotedFor = Id(status.VotedFor),
-            Leader = Id(status.LeaderId),
-            status.LeaderAddress,
-            LeaderMetadata = status.Leader?.Metadata is { Count: > 0 } metadata ? metadata : null,
-            LastLeaderContactMs = Milliseconds(status.LastLeaderContact),
-            status.IsDiskFull,
-            status.IsLogFull,
-            status.SnapshotProblem,
-            Archive = ArchiveEndpoints.Show(status.Archive),
-            status.CommitIndex,
-            status.LastApplied,
-            status.DurableIndex,
-            status.FirstLogIndex,
-            status.LastLogIndex,
-            status.LastLogTerm,
-            status.InFlight,
-            Snapshot = status.Snapshot.Index == 0
-                ? null
-                : new { status.Snapshot.Index, status.Snapshot.Term, status.Snapshot.Size },
-            status.NotServing,
-            status.Lagging,
-            status.Slow,
-            status.Shedding,
-            status.ReleaseConflict,
-            DataProgress = status.DataProgress.Select(static progress =>
-                new { Activity = Name(progress.Activity), progress.Table, progress.Rows, progress.TotalRows }),
-            status.LeaderPriority,
-            UnreachablePeers = status.UnreachablePeers.Select(static peer => peer.Value),
-            status.Software,
-            status.Upgrade.Level,
-            status.Upgrade.SupportedLevel,
-            status.Upgrade.CanRollBack,
-            WaitingForLevel = status.Upgrade.Waiting,
-            status.Build,
-            Integrity = VerifyEndpoints.Show(status.Integrity),
-            status.Configuration.StateMachineVersion,
-            Restore = status.Restore is { } restore ? new { restore.RestoreId, restore.BytesReceived, restore.Bytes } : null,
-            StateMachineFailure = status.Failure is { } failure ? new { failure.Index, failure.Term, failure.Reason } : null,
-            Servers = status.Configuration.Servers.Select(static server => new
-            {
-                Id = server.Id.Value,
-                server.Address,
-                Suffrage = Name(server.Suffrage),
-                Journal = server.Journal.IsNone ? null : server.Journal.ToString(),
-                Metadata = server.Metadata.Count == 0 ? null : server.Metadata,
-            }),
-            Followers = status.Followers.IsDefaultOrEmpty ? null : status.Followers.Select(static follower => new
-            {
-                Id = follower.ServerId.Value,
-                State = Name(follower.State),
-                follower.Problem,
-                follower.MatchIndex,
-                follower.NextIndex,
-                LastContactMs = Milliseconds(follower.LastContact),
-                follower.Software,
-                follower.Build,
-                follower.UnsupportedTypeCount,
-                Snapshot = follower.Transfer is { } transfer
-                    ? new
-                    {
-                        transfer.Index,
-                        transfer.BytesSent,
-                        transfer.Bytes,
-                        transfer.Percent,
-                        Summary = ProgressText.Describe(transfer),
-                    }
-                    : null,
-            }),
-            Cluster = process.Cluster(),
-        });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new StatusView(
+            status.Group, process.GroupsIfSeveral,
+            Identity: status.Identity.IsNone ? null : status.Identity.ToString(),
+            Journal: status.Journal.IsNone ? null : status.Journal.ToString(),
+            status.ServerId.Value, Name(status.Role), health.IsMember(status), status.Term, Id(status.VotedFor),
+            Id(status.LeaderId), status.LeaderAddress,
+            LeaderMetadata: status.Leader?.Metadata is { Count: > 0 } metadata ? metadata : null,
+            Milliseconds(status.LastLeaderContact), status.IsDiskFull, status.IsLogFull, status.SnapshotProblem,
+            ArchiveEndpoints.Show(status.Archive), status.CommitIndex, status.LastApplied, status.DurableIndex,
+            status.FirstLogIndex, status.LastLogIndex, status.LastLogTerm, status.InFlight,
+            Snapshot: status.Snapshot.Index == 0 ? null : status.Snapshot,
+            status.NotServing, status.Lagging, status.Slow, status.Shedding, status.ReleaseConflict,
+            status.DataProgress.Select(static progress =>
+                new ProgressView(Name(progress.Activity), progress.Table, progress.Rows, progress.TotalRows)),
+            status.LeaderPriority, status.UnreachablePeers.Select(static peer => peer.Value), status.Software,
+            status.Upgrade.Level, status.Upgrade.SupportedLevel, status.Upgrade.CanRollBack, status.Upgrade.Waiting,
+            status.Build, VerifyEndpoints.Show(status.Integrity), status.Configuration.StateMachineVersion, status.Restore,
+            status.Failure, status.Configuration.Servers.Select(Show),
+            Followers: status.Followers.IsDefaultOrEmpty ? null : status.Followers.Select(Show),
+            process.Cluster()));
     }
 }

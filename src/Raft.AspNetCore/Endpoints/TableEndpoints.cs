@@ -81,7 +81,7 @@ internal static class TableEndpoints
             : [];
         var changes = page.Items.Select(
             (change, position) => change.CompareWith(page.Items.ElementAtOrDefault(position + 1) ?? older.FirstOrDefault()));
-        return new { Changes = changes, page.Reach, Cursor = DataRequest.Format(page.Next) };
+        return new ChangeList(changes, page.Reach, DataRequest.Format(page.Next));
     }
 
     private static async Task<DataPage<T>> ReadAsync<T>(DataRequest request, DataQuery query)

@@ -1,3 +1,4 @@
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Messages;
@@ -16,8 +17,7 @@ internal sealed class UpgradeEndpoints(RaftGateway gateway, EndpointSettings set
         var deadline = Deadline.After(settings.RequestTimeout);
         await (await gateway.AdministerAsync(new FinishUpgrade(), deadline, context.RequestAborted) switch
         {
-            GatewayResponse.Completed =>
-                JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = JsonResponse.Text(RaftOutcome.Done) }),
+            GatewayResponse.Completed => JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new DoneResult()),
             var other => FailureResponse.WriteAsync(context, other, settings),
         });
     }

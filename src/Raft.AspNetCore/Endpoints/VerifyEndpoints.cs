@@ -12,14 +12,8 @@ internal sealed class VerifyEndpoints(RaftGateway gateway)
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> resolve) =>
         routes.MapPost("/verify", context => resolve(context).VerifyAsync(context));
 
-    public static object Show(IntegrityStatus status) => new
-    {
-        status.Problem,
-        status.IsIsolated,
-        status.Repairs,
-        status.NotChecked,
-        LastCheck = status.LastCheck is { } check ? Show(check) : null,
-    };
+    public static IntegrityView Show(IntegrityStatus status) => new(
+        status.Problem, status.IsIsolated, status.Repairs, status.NotChecked, status.LastCheck is { } check ? Show(check) : null);
 
     private static CheckView Show(ConsistencyCheck check) => new(
         check.Index,

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http.Features;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 
@@ -121,8 +122,7 @@ internal static class KeyEndpoints
         }
 
         WriteVersionHeaders(request.Context, result.Version);
-        await request.RespondAsync(
-            new { Outcome = KeyRequest.Done, Value = result.Number, TtlMs = result.TimeToLive, result.Version, term });
+        await request.RespondAsync(new KeyIncremented(result.Number, result.TimeToLive, result.Version, term));
     }
 
     private static long ParseTimeToLive(string text) =>
@@ -173,18 +173,18 @@ internal static class KeyEndpoints
         {
             case KeyValueResultKind.Written:
                 WriteVersionHeaders(context, result.Version);
-                await request.RespondAsync(new { Outcome = KeyRequest.Done, result.Version, term, Replaced = result.Existed });
+                await request.RespondAsync(new KeyWritten(result.Version, term, Replaced: result.Existed));
                 break;
             case KeyValueResultKind.Deleted when !result.Existed && LacksDictionary(request, command.Key.Span):
                 await WriteMissingKeyAsync(request, command.Key);
                 break;
             case KeyValueResultKind.Deleted:
                 context.Response.Headers[KeyHeaders.Revision] = KeyRequest.Text(result.Version);
-                await request.RespondAsync(new { Outcome = KeyRequest.Done, Deleted = result.Existed, term });
+                await request.RespondAsync(new KeyDeleted(result.Existed, term));
                 break;
             case KeyValueResultKind.Committed:
                 context.Response.Headers.ETag = $"\"{result.Version}\"";
-                await request.RespondAsync(new { Outcome = KeyRequest.Done, result.Version, term });
+                await request.RespondAsync(new KeyWritten(result.Version, term));
                 break;
             case KeyValueResultKind.ConditionFailed when command.Condition.Kind == ConditionKind.None:
                 await JsonResponse.ErrorAsync(

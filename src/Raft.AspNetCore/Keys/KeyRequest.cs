@@ -24,8 +24,6 @@ internal sealed class KeyRequest
         Dictionary = ReadDictionaryName(context) is { } name ? Encoding.UTF8.GetBytes($"{name}/") : [];
     }
 
-    public static string Done { get; } = JsonResponse.Text(RaftOutcome.Done);
-
     public HttpContext Context { get; }
 
     public KeyGroup Group { get; }

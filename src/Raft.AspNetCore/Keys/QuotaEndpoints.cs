@@ -1,4 +1,5 @@
 using System.Globalization;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 using Raft.Messages;
@@ -41,7 +42,7 @@ internal static class QuotaEndpoints
     {
         request.AllowOnly();
         var (usage, _) = await request.ReadAsync<KeyValueQueryResult.Usage>(KeyValueQuery.Usage());
-        await request.RespondAsync(new { Keys = usage.KeyCount, usage.UsedBytes, usage.QuotaBytes });
+        await request.RespondAsync(new QuotaView(usage.KeyCount, usage.UsedBytes, usage.QuotaBytes));
     }
 
     private static async Task SetAsync(KeyRequest request)
@@ -49,6 +50,6 @@ internal static class QuotaEndpoints
         request.AllowOnly(SizeParameter);
         var quota = ParseSize(request.Target.Parameter(SizeParameter) ?? string.Empty);
         await request.ApplyAsync(KeyValueQuota.CreateRequest(quota));
-        await request.RespondAsync(new { Outcome = KeyRequest.Done, QuotaBytes = quota });
+        await request.RespondAsync(new QuotaResult(quota));
     }
 }

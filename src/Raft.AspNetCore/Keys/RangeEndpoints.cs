@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
@@ -72,7 +73,7 @@ internal static class RangeEndpoints
         }
 
         request.Context.Response.Headers[KeyHeaders.Revision] = KeyRequest.Text(result.Version);
-        await request.RespondAsync(new { Outcome = KeyRequest.Done, Deleted = result.Number, truncated, term });
+        await request.RespondAsync(new PrefixDeleted(result.Number, truncated, term));
     }
 
     private static KeyLine ToLine(KeyRequest request, ListedKey listed)

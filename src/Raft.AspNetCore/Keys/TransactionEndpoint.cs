@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Raft.AspNetCore.Contracts;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.StateMachine;
 
@@ -33,7 +34,7 @@ internal static class TransactionEndpoint
         }
 
         request.Context.Response.Headers[KeyHeaders.Revision] = KeyRequest.Text(result.Version);
-        await request.RespondAsync(new { Outcome = KeyRequest.Done, result.Version, term });
+        await request.RespondAsync(new KeyWritten(result.Version, term));
     }
 
     private static (int Position, string Reason)? FindRepeatedKey(List<KeyValueCommand> commands)
