@@ -34,7 +34,8 @@ internal static class HttpApi
     /// <summary>Adds Kestrel with the host's limits, and the users.</summary>
     public static void AddHttpApi(this WebApplicationBuilder builder, HttpApiSettings settings)
     {
-        var budget = new MemoryBudget(settings.Limits.BudgetFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
+        var heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        var budget = new MemoryBudget(MemoryBudget.SizeFor(heapBytes, settings.Limits.MaxMemory), "host.http.max-memory");
         builder.Services.AddRoutingCore().AddSingleton(budget).AddSingleton<EndpointSettings>(settings);
         UserAuthentication.AddTo(builder.Services, settings.Users, settings.AdmitsAnyone);
         if (settings.Endpoint.IsSecure)

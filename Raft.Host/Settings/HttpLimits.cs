@@ -4,8 +4,6 @@ namespace Raft.Host.Settings;
 [SettingsSection("host.http")]
 internal sealed record HttpLimits
 {
-    private const long MinBudget = 32 * 1024 * 1024;
-
     public static HttpLimits Default { get; } = SettingsBinder.Bind(new HttpLimits(), NodeConfiguration.Defaults());
 
     /// <summary>The maximum number of concurrent HTTP connections (<c>host.http.max-connections</c>).</summary>
@@ -27,7 +25,4 @@ internal sealed record HttpLimits
     /// <remarks>It must accommodate the largest possible request with the longest key.</remarks>
     [Setting(size: true, min: "32MiB")]
     public long MaxMemory { get; init; }
-
-    /// <summary>Returns <see cref="MaxMemory"/>, or less if it would leave the state and the log too little of a heap.</summary>
-    public long BudgetFor(long heapBytes) => Math.Min(MaxMemory, Math.Max(MinBudget, heapBytes / 4));
 }

@@ -29,6 +29,7 @@ internal sealed class ApplicationGroups
     private readonly EndpointSettings _settings;
     private readonly IServiceProvider _services;
     private readonly PolicyAuthorizer _access;
+    private readonly MemoryBudget _budget;
     private readonly Served _served;
 
     // The application may start more servers once it runs, so what is served until then is not kept.
@@ -40,6 +41,8 @@ internal sealed class ApplicationGroups
         _services = services;
         _access = access;
         _settings = services.GetService<EndpointSettings>() ?? new();
+        _budget = services.GetService<MemoryBudget>()
+            ?? new(MemoryBudget.SizeFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
         (_served, _servedEarly) = (CreateServed(), CreateServed());
 
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
@@ -82,7 +85,7 @@ internal sealed class ApplicationGroups
         .. services.GetServices<StartedServer>(),
     ];
 
-    /// <summary>Runs a request's endpoint, and converts a Raft failure to an error response.</summary>
+    /// <summary>Runs a request's endpoint within the memory budget, and converts a Raft failure to an error response.</summary>
     public async Task ServeAsync(HttpContext context, Func<Task> endpoint)
     {
         if (await TryProbeClientAsync(context))
@@ -90,6 +93,9 @@ internal sealed class ApplicationGroups
             return;
         }
 
+        // Raft.Host has begun to track the request earlier.
+        var memory = context.Features.Get<RequestMemory>() ?? new RequestMemory(_budget);
+        context.Features.Set(memory);
         try
         {
             await endpoint();
@@ -97,6 +103,10 @@ internal sealed class ApplicationGroups
         catch (RaftRequestException failed) when (!context.Response.HasStarted)
         {
             await FailureResponse.WriteAsync(context, failed.Failure, _settings);
+        }
+        finally
+        {
+            memory.Release();
         }
     }
 

@@ -65,7 +65,7 @@ public sealed class HttpMemoryTests
     [InlineData(384, 96)]
     [InlineData(4096, 256)]
     public void Default_budget_leaves_most_of_a_small_heap_to_the_state(long heapMiB, long budgetMiB) =>
-        Assert.Equal(budgetMiB * MiB, HttpLimits.Default.BudgetFor(heapMiB * MiB));
+        Assert.Equal(budgetMiB * MiB, MemoryBudget.SizeFor(heapMiB * MiB, HttpLimits.Default.MaxMemory));
 
     [Theory]
     [InlineData("{\"id\": 1}")]

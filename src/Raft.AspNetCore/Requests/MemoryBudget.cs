@@ -5,12 +5,21 @@ namespace Raft.AspNetCore.Requests;
 /// immediately rather than queued, so that waiting requests cannot hold memory.
 /// </summary>
 /// <param name="bytes">The size of the budget, in bytes.</param>
-internal sealed class MemoryBudget(long bytes)
+/// <param name="limitedBy">What a refusal names as the source of that size.</param>
+internal sealed class MemoryBudget(long bytes, string limitedBy = "a quarter of the heap, up to 256 MiB")
 {
+    private const long MinBytes = 32 << 20;
+
     private long _free = bytes;
+
+    public string LimitedBy => limitedBy;
 
     /// <summary>The number of bytes currently available.</summary>
     public long Free => Interlocked.Read(ref _free);
+
+    /// <summary>Returns the size of a budget that leaves most of a heap to the state and the log.</summary>
+    public static long SizeFor(long heapBytes, long maxBytes = 256 << 20) =>
+        Math.Min(maxBytes, Math.Max(MinBytes, heapBytes / 4));
 
     /// <summary>Reserves the given number of bytes, or nothing if they are not all available.</summary>
     public bool TryReserve(long count)
@@ -55,8 +64,7 @@ internal sealed class RequestMemory(MemoryBudget budget)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                $"failed to reserve {bytes} bytes, because other large requests are in progress (host.http.max-memory); try "
-                    + "again");
+                $"failed to reserve {bytes} bytes, because other large requests are in progress ({budget.LimitedBy}); try again");
         }
 
         _reserved = bytes;
