@@ -13,12 +13,12 @@ internal static class HostProgram
     public static CommandSet CreateCommands(IReadOnlyDictionary<string, string> environment) => new(
         "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. The default command is dev.",
         environment,
-        [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment)])
+        [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment), PodCommands.Create(environment)])
     {
         MoreHelp = MoreHelp(),
     };
 
-    // In an image without a shell, the chart's raftctl is a '#!' line that names this program, which then gets its path.
+    // Because an image may have no shell, the chart's raftctl is a '#!' line that names this program, which then gets its path.
     private static string[] CommandLineOf(string[] arguments) => arguments switch
     {
         [] => ["dev"],

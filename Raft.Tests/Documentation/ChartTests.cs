@@ -14,13 +14,19 @@ public sealed class ChartTests
         File.ReadAllText(Path.Combine(RepositoryFiles.Root, "deploy/helm/raft/templates/servers.yaml")));
 
     [Fact]
-    public void Container_of_an_application_runs_no_shell()
+    public void Containers_and_hooks_run_only_the_host()
     {
         var template = File.ReadAllText(Path.Combine(RepositoryFiles.Root, "deploy/helm/raft/templates/servers.yaml"));
-        var server = template.Split("- name: server")[1].Split("- name: init")[0];
+        var commands = Regex.Matches(template, "command:.*");
 
-        Assert.DoesNotMatch(@"\bsh\b", Regex.Replace(server, @"(?s)\{\{- if \$isHost }}.*?\{\{- else }}", string.Empty));
+        Assert.NotEmpty(commands);
+        Assert.All(commands, static command => Assert.Matches(@"^command: \[(dotnet|/usr/local/bin/raftctl),", command.Value));
     }
+
+    [Fact]
+    public void Init_container_gets_its_signal_only_after_it_has_had_time_to_start() => Assert.Matches(
+        @"preStop:\s+sleep:",
+        File.ReadAllText(Path.Combine(RepositoryFiles.Root, "deploy/helm/raft/templates/servers.yaml")).Split("pod, init,")[1]);
 
     [Fact]
     public async Task Host_takes_the_path_of_the_raftctl_script_for_no_command()

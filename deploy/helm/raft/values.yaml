@@ -3,7 +3,7 @@
 # The number of servers: at least 3, and preferably odd. 0 stops all, and keeps their volumes.
 replicas: 3
 
-# The image of Raft.Host. It also provides raftctl to the pods of an application.
+# The image of Raft.Host, 0.5.0 or later. It needs no shell. It also provides raftctl to the pods of an application.
 hostImage: raftakka-host:0.5.0
 
 application:

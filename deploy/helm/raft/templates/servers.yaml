@@ -46,30 +46,10 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       initContainers:
-        # Provides raftctl, and performs a recovery that an operator has requested with the file /data/recover.
+        # Provides raftctl, and performs a recovery that an operator has requested with `raftctl pod request-recovery`.
         - name: prepare
           image: {{ .Values.hostImage }}
-          command:
-            - sh
-            - -ec
-            - |
-              {{- if $isHost }}
-              printf '#!/bin/sh\nexec dotnet /app/Raft.Host.dll "${@:---help}"\n' > /tools/raftctl
-              {{- else }}
-              # The application's image may have no shell.
-              cp -R /app /tools/
-              echo '#!/usr/bin/dotnet /tools/app/Raft.Host.dll' > /tools/raftctl
-              {{- end }}
-              chmod +x /tools/raftctl
-              if [ -e /data/recover ]; then
-                groups=$(sed s/--force// /data/recover)
-                force=$(grep -o -e --force /data/recover || true)
-                requested=$(date -u -r /data/recover +%FT%T.%3NZ)
-                rm /data/recover
-                recover="/tools/raftctl offline recover --servers $Raft__ServerId@$Raft__Address --requested-at $requested --yes $force"
-                for group in $groups; do Raft__Group=$group $recover || echo "Starting $group as it is."; done
-                [ -n "$(echo $groups)" ] || $recover --all-groups || echo "Starting the server as it is."
-              fi
+          command: [dotnet, /app/Raft.Host.dll, pod, prepare, /tools{{ if not $isHost }}, --copy{{ end }}]
           env: &environment
             {{- /* An override keeps its position, because later variables refer to earlier ones. */}}
             {{- $added := .Values.env }}
@@ -127,11 +107,7 @@ spec:
             # The service stops sending requests first. The hook writes to the server's log.
             preStop:
               exec:
-                {{- if $isHost }}
-                command: [sh, -c, "sleep 5; raftctl member prepare-stop --stateful-set {{ $name }} > /proc/1/fd/1 2>&1"]
-                {{- else }}
-                command: [dotnet, /tools/app/Raft.Host.dll, member, prepare-stop, --hook, --stateful-set, {{ quote $name }}]
-                {{- end }}
+                command: [/usr/local/bin/raftctl, member, prepare-stop, --hook, --stateful-set, {{ quote $name }}]
           volumeMounts:
             - { name: data, mountPath: /data }
             # Without a subPath, renewed certificates reach the running pod.
@@ -146,23 +122,14 @@ spec:
         # In the first pod, this runs init once for each deadline in the ConfigMap. Otherwise it sleeps.
         - name: init
           image: {{ .Values.hostImage }}
-          command:
-            - sh
-            - -c
-            - |
-              trap 'exit 0' TERM
-              while true; do
-                deadline=$(cat /init/until 2> /dev/null || echo 0)
-                left=$((deadline - $(date +%s)))
-                if [ "$Raft__ServerId" = {{ $name }}-0 ] && [ $left -gt 0 ] && [ "$deadline" != "$tried" ]; then
-                  tried=$deadline
-                  dotnet /app/Raft.Host.dll init --wait $left &
-                fi
-                sleep 5 & wait $!
-              done
+          command: [dotnet, /app/Raft.Host.dll, pod, init, {{ $name }}-0, /init/until]
           env: *environment
           resources: { requests: { cpu: 1m, memory: 32Mi }, limits: { memory: 256Mi } }
           securityContext: *restricted
+          # A SIGTERM that arrives before .NET has started is lost, and the pod would stay for its whole grace period.
+          lifecycle:
+            preStop:
+              sleep: { seconds: 5 }
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
             - { name: init, mountPath: /init, readOnly: true }
