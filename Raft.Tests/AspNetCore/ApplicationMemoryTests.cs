@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Raft.AspNetCore.Requests;
 using Raft.Collections;
 using Raft.Hosting;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.AspNetCore;
 
