@@ -25,7 +25,7 @@ public sealed class ApplicationMemoryTests
         app.MapRaft(operate: "all");
         await app.StartAsync();
         var texts = app.Services.GetRequiredService<IReplicatedDictionary<string, string>>();
-        await texts.SetAsync("large", new string('a', 500_000));
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(key => texts.SetAsync($"{key}", new string('a', 50_000))));
 
         Assert.True(budget.TryReserve(Bytes));
         var refused = await app.GetAsync(Path);
