@@ -30,7 +30,8 @@ services:
     command: []
     environment: *credentials
     restart: unless-stopped
-    stop_grace_period: 30s
+    # A graceful stop can take 30 s.
+    stop_grace_period: 60s
     # The servers never create a bucket, so this check does.
     healthcheck:
       test:
