@@ -16,6 +16,8 @@ internal sealed class GroupReplacement(BackupGroup group, GroupBackup target, Gr
     // Each attempt after the first follows a change of the leader, or a pause that has expired.
     private const int MaxAttempts = 3;
 
+    private const string HasData = "the group has data";
+
     private SavedIndex? _saved = upload.ReplacesData ? null : upload.Target.Phase?.LastWrite;
 
     public BackupGroup Group => group;
@@ -53,7 +55,7 @@ internal sealed class GroupReplacement(BackupGroup group, GroupBackup target, Gr
         RequirePhase(upload.Target);
         if (upload.ReplacesData && !run.Options.IsDryRun)
         {
-            RequireConsent();
+            RequireConsent(HasData);
         }
 
         RequirePause(upload.Target);
@@ -87,7 +89,9 @@ internal sealed class GroupReplacement(BackupGroup group, GroupBackup target, Gr
                 return;
             }
 
-            RequireConsent();
+            // A new leader cannot tell whether a write has come between the blocks of the upload.
+            var isUnknown = _saved is not null && _saved.Term != phase.LastWrite.Term;
+            RequireConsent(isUnknown ? "its leader has changed meanwhile, so the group may have data" : HasData);
             if (saves == MaxAttempts)
             {
                 throw new BackupException(
@@ -156,12 +160,12 @@ internal sealed class GroupReplacement(BackupGroup group, GroupBackup target, Gr
         }
     }
 
-    private void RequireConsent()
+    private void RequireConsent(string cause)
     {
         if (!MayReplaceData)
         {
             throw new BackupException(
-                "the group has data, and the backup is from another cluster or group. Check that the URL names the cluster that "
+                $"{cause}, and the backup is from another cluster or group. Check that the URL names the cluster that "
                 + $"you mean. To replace that data, add --replace {Identity} ({nameof(RestoreOptions.TargetIdentity)} in code)");
         }
     }
