@@ -82,8 +82,8 @@ internal abstract class Service(SimulatedCluster cluster, string name)
 
     public int PendingCalls { get; private set; }
 
-    /// <summary>When the newest write began that has succeeded.</summary>
-    public TimeSpan LastWriteStart => _succeededAt.Max();
+    /// <summary>When the write began that was acknowledged last.</summary>
+    public TimeSpan LastWriteStart => Keys.Select(static key => key.Acknowledged.LastOrDefault().Start).DefaultIfEmpty().Max();
 
     protected ActorSystem System => cluster.World.System;
 
