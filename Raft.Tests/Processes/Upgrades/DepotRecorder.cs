@@ -185,6 +185,8 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
         List<string> sessions = [await OpenSessionAsync(depot)];
         if (provider != "sqlite")
         {
+            // A caller that has no request open stays in the queue for some seconds, as an absent waiter.
+            Assert.NotEqual(200, (await depot.TrySendAsync("POST /raft/locks/c1?owner=bob&wait-ms=100")).Status);
             await TakeSnapshotsAsync(depot);
         }
 
@@ -201,6 +203,7 @@ internal sealed class DepotRecorder(Release release, DepotRecording recording, I
             await WriteBackupsAsync(host);
         }
 
+        await Poll.UntilPassedAsync(async () => Assert.Empty((await depot.ReadAsync("GET /locks/c1"))["waiting"]!.AsArray()));
         await recording.WriteFactsAsync(provider, await ReadFactsAsync(depot, ["a", "b", "c", "d"], sessions));
         if (provider != "postgres")
         {

@@ -1,3 +1,4 @@
+using Raft.Actors.Protocol.Stored;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes.Upgrades;
@@ -48,7 +49,16 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
             Keep(fresh, DepotRecording.Of(release.Version).Folder);
         }
 
-        Assert.Empty((await StoredSamples.OfAsync(recording)).Unclaimed);
+        var samples = await StoredSamples.OfAsync(recording);
+        Assert.Empty(samples.Unclaimed);
+        if (ReleaseToRecord is null or "1")
+        {
+            // This release's recording must have whatever the earlier ones lack.
+            var earlier = await Task.WhenAll(RecordedRelease.Versions.Select(DepotRecording.Of).Select(StoredSamples.OfAsync));
+            var written = StoredFormats.All.Select(static format => (format, format.Written));
+            Assert.Empty(written.Except(earlier.Append(samples).SelectMany(static found => found.Versions)));
+        }
+
         using var postgres = new PostgresFixture();
         foreach (var provider in DepotRecording.Providers)
         {

@@ -80,6 +80,9 @@ internal sealed class StoredSamples
     private static bool IsMatch(string name, params string[] patterns) =>
         patterns.Any(pattern => System.IO.Enumeration.FileSystemName.MatchesSimpleExpression(pattern, name));
 
+    private static bool HasAbsentWaiter(ReadOnlyMemory<byte> block) =>
+        Encoding.UTF8.GetString(block.Span).Contains("\"absent\":[", StringComparison.OrdinalIgnoreCase);
+
     private static int Number(ReadOnlySpan<char> digits) => int.Parse(digits, System.Globalization.CultureInfo.InvariantCulture);
 
     private void Add(StoredFormat format, int version) => Versions.Add((format, version));
@@ -284,6 +287,9 @@ internal sealed class StoredSamples
                 case SnapshotSection.StateMachine:
                     AddState(group, block.ToArray());
                     break;
+                case null when group == "locks" && HasAbsentWaiter(block):
+                    Add(StoredFormats.Locks, StoredFormats.Locks.WrittenAt(GroupLevel.AbsentWaiters));
+                    break;
             }
         }
     }
@@ -324,6 +330,12 @@ internal sealed class StoredSamples
         foreach (var entry in entries)
         {
             EntryKinds.Add(entry.Kind);
+            if (ClockFormat.IsIn(entry))
+            {
+                ClockFormat.Decode(entry);
+                AddImplicit(StoredFormats.Clocks);
+            }
+
             var format = entry.Kind switch
             {
                 EntryKind.Configuration => StoredFormats.Configuration,
