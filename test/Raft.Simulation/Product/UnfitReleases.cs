@@ -123,6 +123,9 @@ internal sealed class UnfitReleases(TypedService service)
             voters[0],
             static status => IsReady(status) && status.ReleaseConflict is not null);
 
+        // A starting server checks up to the index that the leader has announced at its last tick. A later row counts as new.
+        await Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+
         // The first server may have led. Its build would then count as a rollback.
         _deploys++;
         Deploy(voters[1].Id);
