@@ -37,7 +37,7 @@ internal sealed partial record Mutation
             with { Needs = "ledger,divergence" },
         ForProduct("overlooked: a skip waits for a voter whose snapshot is withheld",
             "Node/Services/Faults/SkipRequests.cs", " && !follower.IsSnapshotWithheld;", ";")
-            with { Needs = "divergence,skip" },
+            with { Needs = "ledger,divergence" },
         ForProduct("overlooked: a recovery with a slow clock repeats revisions", "Api/StateMachines/Epoch.cs",
             "return lastKnown + BlindJump + (clock % BlindJump);", "return lastKnown + 1;")
             with { Needs = "ledger" },

@@ -169,7 +169,7 @@ internal static class RoutineActions
     }
 
     // A command whose outcome is unknown may still commit much later.
-    private static async Task SkipWheneverStoppedAsync(Service service)
+    public static async Task SkipWheneverStoppedAsync(Service service)
     {
         while (true)
         {

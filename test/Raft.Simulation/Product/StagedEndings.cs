@@ -25,6 +25,7 @@ internal sealed class StagedEndings(LedgerService service)
         {
             case 0:
                 await StopSideOfDisputeAsync(first, second);
+                await SkipWithoutSideOfDisputeAsync(second);
                 return true;
             case 1 when RecoveryActions.CanBeLost(Group) && RecoveryActions.CanSurvive(first):
                 await RecoverWithSlowClockAsync(leader, first);
@@ -48,6 +49,33 @@ internal sealed class StagedEndings(LedgerService service)
         service.ProcessOf(second.Id).Kill();
         await Cluster.DelayAsync(SettleTime);
         await Cluster.TryAsync(RoutineActions.VerifyAsync(Group));
+    }
+
+    /// <summary>Lets the stopped side return behind the log, so that it is denied a snapshot, and skips a command.</summary>
+    private async Task SkipWithoutSideOfDisputeAsync(Replica side)
+    {
+        for (var written = 0; written < Cluster.Plan.Group.Snapshots.TrailingEntries + 2; written++)
+        {
+            await WriteAsync();
+        }
+
+        await Cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(new TakeSnapshot()));
+        await Cluster.DelayAsync(SettleTime);
+        service.ProcessOf(side.Id).StartProcess();
+        await Cluster.DelayAsync(SettleTime);
+        if (!(side.Node?.Log.LastIndex < Group.Leader?.Node?.Log.BaseIndex))
+        {
+            return;
+        }
+
+        Cluster.Coverage.Count("skip beside a withheld snapshot");
+        await Cluster.TryAsync(service.Admin.ApplyAsync(Ledger.PoisonCommand, TimeSpan.FromSeconds(1)));
+        Cluster.Spawn(() => RoutineActions.SkipWheneverStoppedAsync(service));
+        await Cluster.DelayAsync(3 * SettleTime);
+        if (Group.Leader?.Node is { StoppedAt: > 0 })
+        {
+            Cluster.Report($"a skip waits for a voter that cannot reach the entry; {side.Id} of {Group}");
+        }
     }
 
     /// <summary>Recovers the group from a server that lacks some writes, on a machine whose clock is a day behind.</summary>
