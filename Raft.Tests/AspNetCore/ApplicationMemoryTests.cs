@@ -1,10 +1,8 @@
-using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.AspNetCore.Requests;
 using Raft.Collections;
 using Raft.Hosting;
-using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.AspNetCore;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using Raft.Commands;
 using Raft.Host.Commands;
 using Raft.Tests.Commands.Offline;
 using Raft.Tests.Infrastructure;
