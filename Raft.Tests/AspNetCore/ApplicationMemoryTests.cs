@@ -13,7 +13,7 @@ public sealed class ApplicationMemoryTests
     public async Task Large_response_is_refused_while_the_budget_is_used_up()
     {
         const int Bytes = 32 << 20;
-        const string Path = "/raft/kv?dictionary=texts";
+        const string Path = "/raft/kv?dictionary=texts&values=true";
         var budget = new MemoryBudget(Bytes);
         var builder = TestApplication.CreateBuilder(Environments.Production);
         builder.Services.AddSingleton(budget)
