@@ -55,7 +55,7 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
         {
             // This release's recording must have whatever the earlier ones lack.
             var earlier = await Task.WhenAll(RecordedRelease.Versions.Select(DepotRecording.Of).Select(StoredSamples.OfAsync));
-            var written = StoredFormats.All.Select(static format => (format, (int)format.Written));
+            var written = StoredFormats.All.Select(static format => (format, (int)format.Newest));
             Assert.Empty(written.Except(earlier.Append(samples).SelectMany(static found => found.Versions)));
         }
 
