@@ -538,7 +538,7 @@ internal sealed partial record Mutation(string Name, string File, string Origina
             "policy.Readmits && server.IsNewcomer && ", "policy.Readmits && ") with { Needs = "discovery,remove" },
         ForPackage("deployment: survivors are ranked by index before term", "Hosting/Health/GroupHealth.cs",
             "(member.Status!.LastLogTerm, member.Status.LastLogIndex)",
-            "(member.Status!.LastLogIndex, member.Status.LastLogTerm)") with { Needs = "cut" },
+            "(member.Status!.LastLogIndex, member.Status.LastLogTerm)") with { Needs = "ledger" },
         ForPackage("deployment: a lock that survives a recovery gets no new time to live",
             "Locks/StateMachine/CoordinationState.cs", "owner.Renew(Now) with { IsRevoked", "owner with { IsRevoked")
             with { Needs = "locks,recover" },

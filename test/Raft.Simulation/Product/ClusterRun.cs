@@ -174,6 +174,10 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             await RequireAsync(bound, FindUnhealthy);
             await slowness.CheckDisksAsync(SlowDisks.DrawSyncTimes(_random, cluster.Servers, SlownessRules.MaxSyncTime));
             await (Services[0].Archiving?.CheckLossAsync() ?? Task.CompletedTask);
+            if (Services[0] is LedgerService staged && FindUnhealthy(staged) is null)
+            {
+                await new StagedMishaps(staged).RunAsync();
+            }
         }
         else
         {

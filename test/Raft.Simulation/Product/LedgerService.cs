@@ -28,6 +28,9 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, Ledge
     /// <summary>Selects the replicas whose snapshot code throws.</summary>
     public Func<Replica, bool> IsUnstorable { get; set; } = static _ => false;
 
+    /// <summary>Whether the operator has stopped choosing a source after a check without a majority.</summary>
+    public bool KeepsDisputes { get; set; }
+
     public SenderOrder Order { get; } = new(cluster);
 
     public QueryBursts Bursts => field ??= new(this);

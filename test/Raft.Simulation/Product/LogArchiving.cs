@@ -38,6 +38,9 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
     /// <summary>Whether a <see cref="ClusterCopy"/> has used the bucket.</summary>
     public bool HasHadCopy { get; set; }
 
+    /// <summary>Whether only this cluster has changed the bucket, so that every replay must succeed.</summary>
+    public bool MayBeStaged => !HasHadCopy && !_hasDeletedObject;
+
     public ArchiveSettings Settings => field ??= new(
         TimeSpan.FromMilliseconds(_random.Pick(300, 1000)), TimeSpan.FromSeconds(_random.Pick(6, 20, 3600)), _random.Pick(1, 3))
     {
@@ -225,6 +228,35 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
 
         links.ForEach(link => network.Heal(link.From, link.To));
         Cluster.Bucket.RefusesWrites = false;
+    }
+
+    /// <summary>Lets the bucket truncate a segment. Once the archive is healthy, it must restore the latest write.</summary>
+    public async Task CheckTruncatedSegmentAsync(Func<Task> write)
+    {
+        Cluster.Coverage.Count("archived segment truncated");
+        Cluster.Bucket.TruncatesNextSegment = true;
+        await write();
+        await Cluster.DelayAsync((2 * Settings.CheckInterval) + OperatorDelay);
+        await Cluster.UntilAsync(() => FindUnhealthy() is null, TimeSpan.FromMinutes(1));
+        await TryExportAsync(ArchiveTarget.Latest, Cluster.Bucket.Truth);
+    }
+
+    /// <summary>Replays to a chosen time, or to any that the running group's timeline covers.</summary>
+    public async Task ReplayTimeAsync(IObjectStore store, TimeSpan? chosen = null)
+    {
+        if (CurrentHistory is not { } history || await ListPeriodsAsync(history) is not [.., var (timeline, period)])
+        {
+            return;
+        }
+
+        var from = _applied.Find(one => one.History == history && one.Index >= period.First.Index).At;
+        var time = chosen ?? _random.Between(from, Cluster.Now);
+        var target = new ArchiveTarget { Time = SimulatedScheduler.Epoch + time, Timeline = timeline.Name };
+        if (await TryExportAsync(target, store) is { } replayed && Rules.KnowsTrueTime(history.Group)
+            && Rules.IsOriginal(timeline, long.MaxValue))
+        {
+            Rules.CheckTime(timeline, time, replayed.Index);
+        }
     }
 
     private void RecordApplied(in NodeObservation leader)
@@ -422,24 +454,6 @@ internal sealed class LogArchiving(Service service, Func<ChangeFeed, IStateMachi
         }
 
         return replayed;
-    }
-
-    /// <summary>Replays to a time that the running group's timeline covers.</summary>
-    private async Task ReplayTimeAsync(IObjectStore store)
-    {
-        if (CurrentHistory is not { } history || await ListPeriodsAsync(history) is not [.., var (timeline, period)])
-        {
-            return;
-        }
-
-        var from = _applied.Find(one => one.History == history && one.Index >= period.First.Index).At;
-        var time = _random.Between(from, Cluster.Now);
-        var target = new ArchiveTarget { Time = SimulatedScheduler.Epoch + time, Timeline = timeline.Name };
-        if (await TryExportAsync(target, store) is { } replayed && Rules.KnowsTrueTime(history.Group)
-            && Rules.IsOriginal(timeline, long.MaxValue))
-        {
-            Rules.CheckTime(timeline, time, replayed.Index);
-        }
     }
 
     private async Task<List<(Timeline Timeline, Period Period)>> ListPeriodsAsync(History history)

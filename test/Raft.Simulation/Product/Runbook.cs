@@ -152,7 +152,7 @@ internal static class Runbook
 
     private static async Task ChooseSourceAsync(ReplicaGroup group)
     {
-        if (group.Service is LedgerService service
+        if (group.Service is LedgerService { KeepsDisputes: false } service
             && group.Leader?.Node is { Integrity.LastCheck.Outcome: CheckOutcome.NoMajority } leader
             && group.Voters.Where(IsServing).MinBy(service.HasDiverged) is { } source)
         {

@@ -1,4 +1,5 @@
 using Raft.Actors.Common.Dispatch;
+using Raft.Backups.Archiving;
 using Raft.Backups.Stores;
 using Raft.TestKit.World;
 
@@ -24,6 +25,8 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 
     /// <summary>Whether every upload fails without arriving, as with a read-only credential.</summary>
     public bool RefusesWrites { get; set; }
+
+    public bool TruncatesNextSegment { get; set; }
 
     public static async Task FailAsync(StepRun run)
     {
@@ -68,7 +71,11 @@ internal sealed class SimulatedBucket(SimulatedCluster cluster)
 
     private byte[] MayTruncate(string key, byte[] content)
     {
-        if (cluster.IsHealed || content.Length == 0 || !_random.Chance(_faults.TruncationRate))
+        if (TruncatesNextSegment && StoredSegment.TryParse(key.Split('/')[^1]) is not null)
+        {
+            TruncatesNextSegment = false;
+        }
+        else if (cluster.IsHealed || content.Length == 0 || !_random.Chance(_faults.TruncationRate))
         {
             return content;
         }

@@ -24,6 +24,7 @@ internal sealed class StagedEndings(LedgerService service)
         switch (_random.Next(3))
         {
             case 0:
+                service.KeepsDisputes = _random.Chance(0.5);
                 await StopSideOfDisputeAsync(first, second);
                 await SkipWithoutSideOfDisputeAsync(second);
                 return true;
