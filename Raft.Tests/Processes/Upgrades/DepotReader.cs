@@ -29,7 +29,7 @@ internal sealed class DepotReader(DepotRecording recording)
             "sqlite" => UnpackArchiveAsync("compressed", directory["store"]),
             _ => UnpackArchiveAsync(name, directory["store"]),
         });
-        await using var server = await DepotServer.StartAsync(
+        await using var server = await StartAsync(
             data, DepotRecording.ServerOf(name), [$"Storage:Provider={provider}", .. settings]);
         await server.AwaitReadinessAsync();
 
@@ -67,7 +67,7 @@ internal sealed class DepotReader(DepotRecording recording)
         using var directory = new TemporaryDirectory();
         await UnpackServerAsync(DepotRecording.Waiting, directory.Path);
         await using var server =
-            await DepotServer.StartAsync(directory.Path, DepotRecording.ServerOf(DepotRecording.Waiting), "AutoInit=false");
+            await StartAsync(directory.Path, DepotRecording.ServerOf(DepotRecording.Waiting), "AutoInit=false");
 
         await server.Client.AwaitWaitingGroupsAsync();
         await server.AssertResponsesAsync(recording.FactsOf(DepotRecording.Waiting).Server);
@@ -93,7 +93,7 @@ internal sealed class DepotReader(DepotRecording recording)
         using var directory = new TemporaryDirectory();
         await UnpackServerAsync(DepotRecording.Replaced, directory.Path);
         var saved = Directory.GetFiles(directory.Path, "replaced-*", SearchOption.AllDirectories);
-        await using var server = await DepotServer.StartAsync(directory.Path, DepotRecording.ServerOf(DepotRecording.Replaced));
+        await using var server = await StartAsync(directory.Path, DepotRecording.ServerOf(DepotRecording.Replaced));
         await server.AwaitReadinessAsync();
         Assert.Empty(await server.Client.SendAsync("GET /ledger/b1"));
 
@@ -110,7 +110,7 @@ internal sealed class DepotReader(DepotRecording recording)
     {
         using var directory = new TemporaryDirectory();
         await UnpackServerAsync("files", directory.Path);
-        await using var server = await DepotServer.StartAsync(directory.Path, DepotRecording.ServerOf("files"));
+        await using var server = await StartAsync(directory.Path, DepotRecording.ServerOf("files"));
         await server.AwaitReadinessAsync();
 
         var recorded = ZonedTimersIn(recording.FactsOf("files").Contents["GET /raft/timers"]!);
@@ -138,7 +138,7 @@ internal sealed class DepotReader(DepotRecording recording)
         using var directory = new TemporaryDirectory();
         await File.WriteAllTextAsync(directory["keys"], DepotRecording.Key);
         string[] key = kind == "encrypted" ? ["--key-file", directory["keys"]] : [];
-        await using var server = await DepotServer.StartAsync(directory["data"], "new", "AutoInit=false");
+        await using var server = await StartAsync(directory["data"], "new", "AutoInit=false");
 
         await server.RunAsync(["backup", "restore", recording[$"{kind}.raftbackup"], "--yes", .. key]);
 
@@ -148,7 +148,7 @@ internal sealed class DepotReader(DepotRecording recording)
     /// <summary>Restores the archive <c>compressed</c> or <c>encrypted</c> into a new cluster.</summary>
     public async Task RestoreArchiveAsync(string kind, TemporaryDirectory directory)
     {
-        await using var server = await DepotServer.StartAsync(
+        await using var server = await StartAsync(
             directory["data"], "new", await UnpackArchiveAsync(kind, directory["store"]));
 
         // The command refuses until each group has found its predecessor's archive.
@@ -169,7 +169,7 @@ internal sealed class DepotReader(DepotRecording recording)
     public async Task ImportTablesAsync()
     {
         using var directory = new TemporaryDirectory();
-        await using var server = await DepotServer.StartAsync(directory.Path, "new");
+        await using var server = await StartAsync(directory.Path, "new");
         await server.AwaitReadinessAsync();
 
         await server.RunAsync("table", "import", recording["tables.jsonl"], "--overwrite");
@@ -232,6 +232,9 @@ internal sealed class DepotReader(DepotRecording recording)
             Assert.Equal((string?)message["id"], delivery.MessageId);
         }
     }
+
+    private Task<DepotServer> StartAsync(string directory, string id, params string[] settings) =>
+        DepotServer.StartAsync(recording, directory, id, settings);
 
     private async Task UnpackServerAsync(string name, string data)
     {

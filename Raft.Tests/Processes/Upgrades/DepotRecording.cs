@@ -1,3 +1,5 @@
+using System.Formats.Tar;
+using System.IO.Compression;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -48,6 +50,15 @@ internal sealed record DepotRecording(string Folder)
         _ => "n1",
     };
 
+    /// <summary>
+    /// Returns the time that a reader's clock must show; null for the true one. From 0.5.0 on, a key's time also runs while no
+    /// server does, so a release is opened a minute after it was recorded.
+    /// </summary>
+    public DateTimeOffset? FindOpeningTime() =>
+        Version.TryParse(Directory.GetParent(Folder)!.Name, out var release) && release >= new Version(0, 5, 0)
+            ? Directory.GetFiles(Folder, "*.tar.gz").SelectMany(ReadWriteTimes).Max().AddMinutes(1)
+            : null;
+
     public Task UnpackAsync(string tarball, string directory) =>
         DataTarball.UnpackAsync(this[$"{tarball}.tar.gz"], Directory.CreateDirectory(directory).FullName);
 
@@ -55,4 +66,13 @@ internal sealed record DepotRecording(string Folder)
 
     public Task WriteFactsAsync(string name, DepotFacts facts) =>
         File.WriteAllTextAsync(this[$"{name}.json"], JsonSerializer.Serialize(facts, Json) + "\n");
+
+    private static IEnumerable<DateTimeOffset> ReadWriteTimes(string tarball)
+    {
+        using var reader = new TarReader(new GZipStream(File.OpenRead(tarball), CompressionMode.Decompress));
+        while (reader.GetNextEntry() is { } entry)
+        {
+            yield return entry.ModificationTime;
+        }
+    }
 }

@@ -13,7 +13,7 @@ internal sealed class DepotServer : IAsyncDisposable
     private readonly ErrorLog _log = new();
     private readonly WebApplication _app;
 
-    private DepotServer(string directory, string id, string[] settings)
+    private DepotServer(DateTimeOffset? time, string directory, string id, string[] settings)
     {
         var builder = TestApplication.CreateBuilder(
             "Production",
@@ -24,6 +24,7 @@ internal sealed class DepotServer : IAsyncDisposable
                 "Snapshots:ThresholdApplyTime=0s", "Journal:StallTimeout=1m", "Transactions:Timeout=1m", .. settings,
             ]);
         builder.Configuration["Depot:IsRepaired"] = "true";
+        builder.Configuration["Depot:Hocon"] = time is { } shown ? ShiftedScheduler.SettingsFor(shown) : null;
         builder.Logging.AddProvider(_log);
         _app = DepotSample.DepotApplication.Build(builder);
     }
@@ -34,9 +35,10 @@ internal sealed class DepotServer : IAsyncDisposable
     public IEnumerable<string> Errors => _log.Lines;
 
     /// <summary>Starts a server with further settings of the section <c>Raft</c>, such as <c>Backup:Url=none</c>.</summary>
-    public static async Task<DepotServer> StartAsync(string directory, string id, params string[] settings)
+    public static async Task<DepotServer> StartAsync(
+        DepotRecording recording, string directory, string id, params string[] settings)
     {
-        var server = new DepotServer(directory, id, settings);
+        var server = new DepotServer(recording.FindOpeningTime(), directory, id, settings);
         try
         {
             await server._app.StartAsync();

@@ -35,6 +35,7 @@ public static class DepotApplication
             .AddLocks(settings: new CoordinationSettings { TimeToLive = TimeSpan.FromDays(1) })
             .AddPersistence()
             .AddMetadata("site", "north")
+            .AddHocon(builder.Configuration["Depot:Hocon"] ?? "")
             .ConfigureClients(settings => settings with { Timeout = Timeout }));
         builder.Services.AddAkka("depot", _ => { });
         builder.Services.AddAuthorizationBuilder().AddPolicy("local", policy => policy.RequireAssertion(context =>
