@@ -53,11 +53,37 @@ public sealed class RecordedFilesTests
         0.4.0/hyperion.txt c7410b4154d48906cd5a9bd977f238b9d680f8e5d0d797ae776948895e6a46d1
         0.4.0/messages.txt 2044bdf6574fe7ef26e14d9aa31c7f2b364b8fc6703727a47735265fee8d5921
         0.4.0/servers.tar.gz 529e877d7f4982c157c1c309b6e33af7f419982bcd5374ecbe9fef8e46a552b7
+        0.5.0/all.raftbackup 3b008601ddf54ca5868c8a3e13898ff49c7eb7b34c9230fef51f2e13688108ba
+        0.5.0/collections.tar.gz 8b7d5471c9257245f5a4aa9ea113240b05310898a8220d0a1a0deaafad2362ea
+        0.5.0/depot/archive-compressed.tar.gz ee98c35c181f21d01e903f70f7b9f54d89052c6c3cdad23df2224521891b732d
+        0.5.0/depot/archive-encrypted.tar.gz c140b2e51521698cd84967e8ec33aa667c19234b2346f243fa35a6adbc0780ea
+        0.5.0/depot/archive-level-1.tar.gz 2027dc26179dcc1f3eb4b638534697cf18d96c1f1390e1cbd7892ea691f9c9ee
+        0.5.0/depot/compressed.raftbackup b687ed77cd8709c57dceb4660372e4fbb60c05fa35567a1f9882382175160a92
+        0.5.0/depot/encrypted.raftbackup 87ffcdea51c043760201e0d059b6588cf86e96e087b47fbb30b475429b56cc7e
+        0.5.0/depot/files.json 243e362b0ca7ecc84c9d1329333b45d4c8a5dc5b331de04ca69f29027adac32b
+        0.5.0/depot/files.tar.gz 4e7a025a0a107d05dcd71223681ed85a00b5b3f89a261a85537db16f04f84a11
+        0.5.0/depot/level-1.json 671ecd77480fb89e846a4e45d96f9b37a11466c79ba70fdc92686b5dd9ecb767
+        0.5.0/depot/level-1.tar.gz 65774e2d7609d5eb249990eff41a7a0f408895b6e5eb2a7e0b2bfd3be8dbcd77
+        0.5.0/depot/plain.raftbackup 7cfd01394847bfbb72b7c23dea771d672219f78c818e4bede0326fffc202b5eb
+        0.5.0/depot/postgres.json fadbdaa15161919cc7fbd1c431bd99bfc683055d3b2b0c3092fde69da1c15937
+        0.5.0/depot/postgres.tar.gz 4c97d4cbacca5cc74c258b5e6212468b13027da0717ff951883fe36cb825c82d
+        0.5.0/depot/replaced.json 8e3e2eb68bf76c2789745d9683970b7d7697a3465772da811ea4599632292d81
+        0.5.0/depot/replaced.tar.gz 09410a3c7f0f0cdce27d61f4f3e2b1df1db51ffdb5633015edf8b92050c199f6
+        0.5.0/depot/sqlite.json 6a519f5edd83235e027518319fa521957da67417db1d57df0da74af978fc7150
+        0.5.0/depot/sqlite.tar.gz 87c04f8e5120f2735dbb5f66996c51b1f1e365539bcbaa34e451dd1369506864
+        0.5.0/depot/tables.jsonl af52bbc0d02890cdb110a2cb15ffc7c52512897ff2c931ba5f950bc6a3dbd95b
+        0.5.0/depot/waiting.json 70589fd706d5507d61bd87663eadfa18dbe511a1cbddc2e53d755b13773db98f
+        0.5.0/depot/waiting.tar.gz d0adf0f5edf2fb904a662b399ef77f580995cb7651bced9bc6253e9941f8ac35
+        0.5.0/entities.tar.gz f0c705e9d01d966137b118602c2b7ec74f750230f84b6b2646483af2511fa0e6
+        0.5.0/facts.json 66556c51470eb314a079999eb25bac9934d58d72a4d8385d9b9400e592ee2d97
+        0.5.0/hyperion.tar.gz 60ee428ab2f93f3e121abcff63d75f58edc26ac323edb6d20d9a14554780d0be
+        0.5.0/hyperion.txt c7410b4154d48906cd5a9bd977f238b9d680f8e5d0d797ae776948895e6a46d1
+        0.5.0/messages.txt 9372e3f5df280bac73e9b2d58b000d6f694d0095c57324a4f11e05b8fdd634a0
+        0.5.0/servers.tar.gz fb74c33f9604c1fc78b9caccf4c21a87289e95679be7f66a1139b722152e095b
         """;
 
     /// <summary>The formats that the next recording must have a sample of.</summary>
-    private static readonly StoredFormat[] NewerThanAllRecordings =
-        [StoredFormats.GroupList, StoredFormats.DictionaryList, StoredFormats.Clocks];
+    private static readonly StoredFormat[] NewerThanAllRecordings = [];
 
     [Fact]
     public void Recordings_are_unchanged()
